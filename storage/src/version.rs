@@ -17,6 +17,7 @@
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
 //!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps, Progress
+//!   7         0.6.0 and later       IndexOids
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -35,7 +36,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 /// The version of clusters that have never recorded one.
 pub const OLDEST_VERSION: u16 = 1;
 /// The newest version that this release knows.
-pub const NEWEST_VERSION: u16 = 6;
+pub const NEWEST_VERSION: u16 = 7;
 
 /// Something that older releases do not understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -141,6 +142,8 @@ pub enum Feature {
     RowStamps,
     /// Nodes tell how far their index builds, copies and analyses have come.
     Progress,
+    /// Indexes that keep their OID when their entries are written anew under another id.
+    IndexOids,
 }
 
 impl Feature {
@@ -194,6 +197,7 @@ impl Feature {
             | Feature::StatisticsObjects
             | Feature::RowStamps
             | Feature::Progress => 6,
+            Feature::IndexOids => 7,
         }
     }
 }

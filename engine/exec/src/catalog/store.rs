@@ -204,6 +204,9 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
     if matches!(descriptor, Descriptor::Statistics(_)) && required < Feature::StatisticsObjects.min_version() {
         return Err(version_required_error(descriptor, Feature::StatisticsObjects));
     }
+    if required < Feature::IndexOids.min_version() && !descriptor.is_of_version_6() {
+        return Err(version_required_error(descriptor, Feature::IndexOids));
+    }
     if required < Feature::NewerSchemas.min_version() {
         let limited = limited.insert(descriptor.clone());
         if !limited.limit_to_version_5() {

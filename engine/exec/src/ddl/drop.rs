@@ -216,7 +216,7 @@ async fn remove_parts(writer: &mut CatalogWriter<'_, '_>, holder: u32, parts: &B
     remove_from_descriptor(writer, holder, &others).await?;
     // The rows are rewritten under a hidden key, which needs the columns of the old key to still exist.
     if let Some(SharedDescriptor::Table(table)) = writer.view.descriptor(holder).cloned()
-        && parts.contains(&ObjectAddress::whole(table.primary.id.0))
+        && parts.contains(&ObjectAddress::whole(table.primary.oid()))
     {
         Box::pin(alter::drop_primary_key(writer, table.id)).await?;
     }

@@ -46,7 +46,7 @@ use crate::authority::RoleSource;
 use crate::cluster::SplitRequest;
 use crate::eval::{Context, HasEnv, as_owner};
 use crate::operator::run_init_plans;
-pub(crate) use backfill::build::recompute_index_values;
+pub(crate) use backfill::build::{first_id_after_renewal, recompute_index_values};
 pub use backfill::closing::reopen_abandoned_table;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, SharedDescriptor};

@@ -14,15 +14,15 @@ use bytes::Bytes;
 use quorate_planner::catalog::access::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::access::rights::record_id;
 use quorate_planner::catalog::{
-    ActingRole, CatalogView, DatabaseId, Descriptor, ObjectAddress, Ownership, OwnershipRecord, POSTGRES_ROLE, RoleId,
-    SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId, TableLinks,
+    ActingRole, CatalogView, DatabaseId, Descriptor, Index, ObjectAddress, Ownership, OwnershipRecord, POSTGRES_ROLE,
+    RoleId, SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId, TableLinks,
 };
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait, RetryReason};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The steps that writing a descriptor or record counts for. One statement may write thousands without waiting.
@@ -47,6 +47,8 @@ pub struct CatalogWriter<'w, 'a> {
     /// See [`super::backfill::closing::only_validates`].
     pub only_validates: bool,
     pub(super) edits: super::record::RecordedCatalogEdits,
+    /// The sequences of the serial columns that this statement has added, each as far as it has numbered the existing rows.
+    pub(super) serial_states: BTreeMap<SequenceId, SequenceState>,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -71,6 +73,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             has_waited: false,
             only_validates: false,
             edits: Default::default(),
+            serial_states: BTreeMap::new(),
             changed: false,
             used: BTreeSet::new(),
             written: BTreeSet::new(),
@@ -374,11 +377,11 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         self.put_ownership(ObjectClass::Table, table.id.0, ownership).await
     }
 
-    /// Moves the comments of indexes that get a new id, and deletes those of dropped parts of the table.
+    /// Moves the comments of indexes that get a new OID, and deletes those of dropped parts of the table.
     fn update_table_comments(&mut self, before: &Table, after: &Table) {
-        for index in before.all_indexes().filter(|index| after.index(index.id).is_none()) {
+        for index in before.all_indexes().filter(|index| after.index_by_oid(index.oid()).is_none()) {
             let next = after.all_indexes().find(|next| next.name == index.name);
-            self.move_comments(index.id.0, next.map(|next| next.id.0));
+            self.move_comments(index.oid(), next.map(Index::oid));
         }
         let checks = before.checks.iter().map(|check| check.id).filter(|id| after.checks.iter().all(|it| it.id != *id));
         let keys = before.foreign_keys.iter().map(|key| key.id);

@@ -71,7 +71,7 @@ pub fn columns_of_check(env: &Env, table: &Table, check: &CheckConstraint) -> Ve
 /// The definition of the constraint with this OID: of an index, a check or a foreign key.
 pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String> {
     let table = env.facts.catalog.table_of_constraint(oid)?;
-    if let Some(index) = table.all_indexes().find(|index| index.id.0 == oid && index.constraint) {
+    if let Some(index) = table.all_indexes().find(|index| index.oid() == oid && index.constraint) {
         return Some(match index.exclusion.is_empty() {
             true => super::index_definition::key_definition(table, index),
             false => super::index_definition::exclusion_definition(env, table, index, pretty),

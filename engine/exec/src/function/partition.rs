@@ -7,7 +7,7 @@ use crate::eval::{Env, SessionFunctionCall};
 use quorate_function::value::text_value;
 use quorate_planner::catalog::stored::quote_string_literal;
 use quorate_planner::catalog::{
-    BoundDatum, CatalogView, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,
+    BoundDatum, CatalogView, Index, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,
 };
 use quorate_planner::plan::CatalogFn;
 use quorate_types::error::Result;
@@ -55,7 +55,7 @@ pub fn children(catalog: &CatalogView, id: u32) -> Option<Vec<u32>> {
     };
     let part = |below: &Arc<Table>| match index {
         None => Some(below.id.0),
-        Some(_) => below.all_indexes().find(|part| part.parent == index).map(|part| part.id.0),
+        Some(_) => below.all_indexes().find(|part| part.parent == index).map(Index::oid),
     };
     table.partitioning.as_ref().map(|_| catalog.partitions_of(&table).iter().filter_map(part).collect())
 }

@@ -35,7 +35,7 @@ pub(crate) fn is_publishable(call: &SessionFunctionCall<'_>, relation: u32) -> V
 pub(crate) fn identity_index(call: &SessionFunctionCall<'_>, table: u32) -> Value {
     let catalog = &call.env.facts.catalog;
     let index = catalog.table(TableId(table)).and_then(|table| catalog.replica_identity(table).index(table));
-    index.map_or(Value::Null, |index| Value::Oid(index.id.0))
+    index.map_or(Value::Null, |index| Value::Oid(index.oid()))
 }
 
 /// The column list as an `int2vector`; NULL without one.

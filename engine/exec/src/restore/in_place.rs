@@ -4,6 +4,7 @@
 use super::CatalogRestore;
 use super::select::RestoredObjects;
 use crate::catalog::store;
+use crate::ddl::first_id_after_renewal;
 use crate::ddl::revalidate::CatalogComparison;
 use quorate_planner::catalog::{Descriptor, IndexId, Sequence, SharedDescriptor, Table, TableId};
 use quorate_txn::Client;
@@ -26,6 +27,7 @@ pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) 
             let count = u32::try_from(table.indexes.len()).unwrap_or_default() + 1;
             let first = store::allocate_ids(client, count).await?;
             for (index, id) in [&mut table.primary].into_iter().chain(&mut table.indexes).zip(first..) {
+                index.first_id = first_id_after_renewal(client, index);
                 index.id = IndexId(id);
             }
             // The keys of the rows are copied as they are.

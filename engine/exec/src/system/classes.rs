@@ -187,7 +187,7 @@ fn fill_pg_class(rows: &mut SystemRows<'_>) {
         );
         for index in named_indexes(&table) {
             let (columns, method) = (index.columns.len() + index.include.len(), index.method);
-            add_class_row(rows, PgClassRow { id: index.id.0, name: &index.name, kind: 'i', columns, method, ..own });
+            add_class_row(rows, PgClassRow { id: index.oid(), name: &index.name, kind: 'i', columns, method, ..own });
         }
     }
     for sequence in relations.sequences {
@@ -322,7 +322,7 @@ fn fill_pg_attribute(rows: &mut SystemRows<'_>) {
             for ((name, ty), number) in names.zip(&types).chain(included).zip(1..) {
                 add_attribute_row(
                     rows,
-                    PgAttributeRow { relation: index.id.0, name, ty, number, column: None, not_null: false },
+                    PgAttributeRow { relation: index.oid(), name, ty, number, column: None, not_null: false },
                 );
             }
         }

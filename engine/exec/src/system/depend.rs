@@ -8,8 +8,8 @@ use super::indexes::referenced_index;
 use super::{SystemRows, char_value, named_indexes, oid};
 use crate::function::columns_of_check;
 use quorate_planner::catalog::{
-    CatalogView, Dependency, DependencyKind, IndexId, NameKind, ObjectAddress, ObjectPart, SharedDescriptor, Table,
-    TableId, UserType, system,
+    CatalogView, Dependency, DependencyKind, NameKind, ObjectAddress, ObjectPart, SharedDescriptor, Table, TableId,
+    UserType, system,
 };
 use quorate_types::Value;
 
@@ -79,7 +79,7 @@ fn address(catalog: &CatalogView, ObjectAddress { id, part }: ObjectAddress) -> 
         }
         (ObjectPart::Column(column), _) => (PG_CLASS_OID, id, attribute_number(column)),
         (ObjectPart::Default(column), _) => (PG_ATTRDEF_OID, default_oid(catalog.table(TableId(id))?, column), 0),
-        (_, Some(SharedDescriptor::Table(table))) if table.index(IndexId(id)).is_some_and(|it| it.constraint) => {
+        (_, Some(SharedDescriptor::Table(table))) if table.index_by_oid(id).is_some_and(|it| it.constraint) => {
             (PG_CONSTRAINT_OID, id, 0)
         }
         _ if catalog.relation(id).is_some() => (PG_CLASS_OID, id, 0),
@@ -149,14 +149,14 @@ fn add_table_dependencies(rows: &mut SystemRows<'_>, table: &Table) {
                 .facts
                 .catalog
                 .table(TableId(source.relation))
-                .and_then(|source| Some(source.primary_key()?.id.0))
+                .and_then(|source| Some(source.primary_key()?.oid()))
             {
                 add_dependency_row(rows, (PG_REWRITE_OID, table.id.0, 0), (PG_CONSTRAINT_OID, key, 0), 'n');
             }
         }
     }
     for index in named_indexes(table).filter(|index| index.constraint) {
-        add_dependency_row(rows, (PG_CLASS_OID, index.id.0, 0), (PG_CONSTRAINT_OID, index.id.0, 0), 'i');
+        add_dependency_row(rows, (PG_CLASS_OID, index.oid(), 0), (PG_CONSTRAINT_OID, index.oid(), 0), 'i');
     }
     for trigger in &table.triggers {
         add_dependency_row(rows, (super::routines::PG_TRIGGER, trigger.id, 0), (PG_CLASS_OID, table.id.0, 0), 'a');
@@ -190,7 +190,7 @@ fn add_table_dependencies(rows: &mut SystemRows<'_>, table: &Table) {
     }
     for key in &table.foreign_keys {
         if let Some(index) = referenced_index(rows, key) {
-            add_dependency_row(rows, (PG_CONSTRAINT_OID, key.id, 0), (PG_CLASS_OID, index.id.0, 0), 'n');
+            add_dependency_row(rows, (PG_CONSTRAINT_OID, key.id, 0), (PG_CLASS_OID, index.oid(), 0), 'n');
         }
     }
 }

@@ -3,8 +3,8 @@
 use super::classes::default_oid;
 use crate::eval::Env;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, IndexId, IndexMethod, ObjectAddress, ObjectPart, OperatorClass, RoleId, SchemaId,
-    SharedDescriptor, TableId, quote_ident, system,
+    CatalogView, ColumnId, IndexMethod, ObjectAddress, ObjectPart, OperatorClass, RoleId, SchemaId, SharedDescriptor,
+    TableId, quote_ident, system,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, ObjectKind, Value};
@@ -177,7 +177,7 @@ impl ObjectDescriber<'_> {
     fn describe_constraint(&self, id: u32) -> Option<String> {
         let holder = self.view.containing_descriptor(id)?;
         let of_index = match holder {
-            SharedDescriptor::Table(table) => table.index(IndexId(id)).filter(|index| index.constraint),
+            SharedDescriptor::Table(table) => table.index_by_oid(id).filter(|index| index.constraint),
             _ => None,
         };
         let of_others = || holder.constraints().into_iter().find(|(own, _)| *own == id).map(|(_, name)| name);

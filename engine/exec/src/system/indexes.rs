@@ -56,7 +56,7 @@ fn add_index_rows(rows: &mut SystemRows<'_>, table: &Table) {
         };
         let predicate = index.predicate.as_ref().map_or(Value::Null, |stored| text(shown(stored)));
         rows.push([
-            ("indexrelid", oid(index.id.0)),
+            ("indexrelid", oid(index.oid())),
             ("indrelid", oid(table.id.0)),
             ("indnatts", int2(index.columns.len() + index.include.len())),
             ("indnkeyatts", int2(index.columns.len())),
@@ -105,7 +105,7 @@ fn add_constraint_row(rows: &mut SystemRows<'_>, table: &Table, it: PgConstraint
             if key.match_full { 'f' } else { 's' },
         ]
     });
-    let index = table.index(quorate_planner::catalog::IndexId(it.id));
+    let index = table.index_by_oid(it.id);
     let excluding = index.filter(|index| !index.exclusion.is_empty()).map_or(Value::Null, |index| {
         let keys = index.exclusion.iter().zip(key_types(&rows.env.facts.catalog, table, index));
         let operators = keys.map(|(clash, ty)| oid(system::same_type_operator(clash.symbol(), &ty)));
@@ -188,9 +188,9 @@ fn add_constraint_rows(rows: &mut SystemRows<'_>, table: &Table) {
             rows,
             table,
             PgConstraintRow {
-                index: index.id.0,
+                index: index.oid(),
                 deferral: index.deferral,
-                ..plain(index.id.0, &index.name, kind, keys)
+                ..plain(index.oid(), &index.name, kind, keys)
             },
         );
     }
@@ -216,7 +216,7 @@ fn add_constraint_rows(rows: &mut SystemRows<'_>, table: &Table) {
     }
     for key in &table.foreign_keys {
         let own = column_number_array(key.columns.iter().copied());
-        let index = referenced_index(rows, key).map_or(0, |index| index.id.0);
+        let index = referenced_index(rows, key).map_or(0, Index::oid);
         let validated = key.validated;
         add_constraint_row(
             rows,

@@ -39,7 +39,7 @@ fn add_partitioned_table_row(rows: &mut SystemRows<'_>, table: &Table) {
 }
 
 fn add_inherits_rows(rows: &mut SystemRows<'_>, table: &Table) {
-    let indexes = named_indexes(table).filter_map(|index| Some((index.id.0, index.parent?.0)));
+    let indexes = named_indexes(table).filter_map(|index| Some((index.oid(), index.parent?.0)));
     for (own, parent) in table.partition_of.map(|parent| (table.id.0, parent.0)).into_iter().chain(indexes) {
         rows.push([
             ("inhrelid", oid(own)),

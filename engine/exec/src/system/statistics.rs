@@ -35,9 +35,7 @@ pub fn report(env: &Env, table: &Table) -> StatisticsReport {
 pub fn pages_and_tuples(env: &Env, relation: u32) -> Option<(i32, f32)> {
     let (table, is_index) = match env.facts.catalog.relation(relation)? {
         Relation::Table(table) => (table, false),
-        Relation::Index(table, _) if table.all_indexes().any(|it| it.id.0 == relation && it.predicate.is_none()) => {
-            (table, true)
-        }
+        Relation::Index(table, id) if table.index(id).is_some_and(|it| it.predicate.is_none()) => (table, true),
         _ => return None,
     };
     let (rows, width) = report(env, &table).size?;

@@ -147,7 +147,7 @@ fn index_counters(rows: &mut SystemRows<'_>) {
         for index in named_indexes(&table) {
             rows.push([
                 ("relid", oid(table.id.0)),
-                ("indexrelid", oid(index.id.0)),
+                ("indexrelid", oid(index.oid())),
                 ("schemaname", text(schema_name(rows.env, table.schema))),
                 ("relname", text(&table.name)),
                 ("indexrelname", text(&index.name)),

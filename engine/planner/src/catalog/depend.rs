@@ -13,7 +13,7 @@ use super::kind::NameKind;
 use super::object::{Dependency, DependencyKind, ObjectAddress, ObjectPart};
 use super::sequence::Sequence;
 use super::stored::{StoredSql, UsedObject};
-use super::{CatalogView, ColumnId, IndexId, SharedDescriptor, definition, parse_qualified};
+use super::{CatalogView, ColumnId, SharedDescriptor, definition, parse_qualified};
 use imbl::{OrdMap, OrdSet};
 use quorate_types::Type;
 use std::sync::Arc;
@@ -106,7 +106,7 @@ pub(super) fn table_dependencies(table: &Table, catalog: &CatalogView) -> Vec<De
         edges.extend(check.expression.columns().into_iter().map(|id| user.uses(own(id), DependencyKind::Auto)));
     }
     for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
-        let user = ObjectAddress::whole(index.id.0);
+        let user = ObjectAddress::whole(index.oid());
         // An exclusion constraint goes without CASCADE only with a column that it lists.
         let is_listed = |id| index.columns.iter().any(|key| key.column == id) || index.include.contains(&id);
         let tie = |id| {
@@ -153,11 +153,10 @@ impl CatalogView {
         let edge = |id, tie| ObjectAddress::whole(id).uses(object, tie);
         match self.containing_descriptor(object.id) {
             Some(SharedDescriptor::Table(table)) if table.id.0 != object.id => {
-                let keys = self.foreign_keys_needing_index(table, IndexId(object.id), |it| {
-                    is_dropped(ObjectAddress::whole(it.id.0))
-                });
+                let keys =
+                    self.foreign_keys_needing_index(table, object.id, |it| is_dropped(ObjectAddress::whole(it.oid())));
                 edges.extend(keys.map(|key| edge(key.id, DependencyKind::Normal)));
-                if table.primary_key().is_some_and(|key| key.id.0 == object.id) {
+                if table.primary_key().is_some_and(|key| key.oid() == object.id) {
                     edges.extend(
                         self.views_needing_key(table).into_iter().map(|view| edge(view, DependencyKind::Normal)),
                     );
@@ -180,7 +179,8 @@ impl CatalogView {
         edges
     }
 
-    /// The views that need the primary key of a table. Its index changes its id, so they state no edge to it.
+    /// The views that need the primary key of a table. Before cluster version 7 a rewrite changed the OID of its index, so they state no
+    /// edge to it.
     fn views_needing_key(&self, table: &Table) -> std::collections::BTreeSet<u32> {
         let users = self.users_of(ObjectAddress::whole(table.id.0)).filter_map(|edge| self.get::<Table>(edge.user.id));
         let by_key =
@@ -192,7 +192,7 @@ impl CatalogView {
     fn foreign_keys_needing_index<'c>(
         &'c self,
         parent: &'c Table,
-        index: IndexId,
+        index_oid: u32,
         is_dropped: impl Fn(&Index) -> bool,
     ) -> impl Iterator<Item = &'c ForeignKey> {
         let keys = parent.referenced_by.iter().filter_map(|reference| {
@@ -200,7 +200,7 @@ impl CatalogView {
         });
         keys.filter(move |key| {
             let serving = || parent.all_indexes().filter(|it| it.is_unique_over(&key.parent_columns));
-            serving().any(|it| it.id == index) && serving().all(|it| it.id == index || is_dropped(it))
+            serving().any(|it| it.oid() == index_oid) && serving().all(|it| it.oid() == index_oid || is_dropped(it))
         })
     }
 }

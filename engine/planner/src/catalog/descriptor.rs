@@ -60,7 +60,7 @@ ids!(
     SchemaId,
     /// Names a table.
     TableId,
-    /// Names an index; unique over all tables. The key prefix of its entries.
+    /// Names the entries of an index, as their key prefix; unique over all tables. TRUNCATE and rewrites change it.
     IndexId,
     /// Names a sequence.
     SequenceId,
@@ -322,6 +322,8 @@ pub struct Index {
     pub dimensions: u32,
     /// CLUSTER has named it. The mark is kept for dumps, and has no effect.
     pub is_clustered: bool,
+    /// The id that it had before its entries were first written anew. See [`Index::oid`].
+    pub first_id: Option<IndexId>,
 }
 
 tagged! {
@@ -329,6 +331,7 @@ tagged! {
         1 id, 2 name, 3 columns, 4 unique, 5 constraint, 6 ready, 7 nulls_equal,
         8 expressions, 9 predicate, 10 include, 11 deferral, 12 primary_key, 13 method, 40 key_version,
         30 parent, 41 has_shapes, 42 exclusion, 43 options, 44 is_identity, 45 dimensions, 46 is_clustered,
+        47 first_id,
     }
 }
 
@@ -545,6 +548,11 @@ impl Table {
     /// The index with this id.
     pub fn index(&self, id: IndexId) -> Option<&Index> {
         self.all_indexes().find(|index| index.id == id)
+    }
+
+    /// The index with this [OID](Index::oid).
+    pub fn index_by_oid(&self, oid: u32) -> Option<&Index> {
+        self.all_indexes().find(|index| index.oid() == oid)
     }
 
     /// The unique index over exactly these columns, in any order: what a foreign key to them relies on.

@@ -107,7 +107,7 @@ impl Extension {
         for index in &table.indexes {
             let mut classes = index.columns.iter().filter_map(|key| key.operator_class()?.extension);
             if classes.any(|name| name == self.name) || index.stored_sql().any(|text| self.is_named_in(text)) {
-                users.push(ObjectAddress::whole(index.id.0));
+                users.push(ObjectAddress::whole(index.oid()));
             }
         }
     }

@@ -330,7 +330,7 @@ impl CatalogObject for Table {
     fn indexes(&self) -> Vec<(u32, ObjectName)> {
         // The index over a hidden row id is no relation.
         let indexes = self.all_indexes().skip(usize::from(!self.has_primary_key()));
-        indexes.map(|index| (index.id.0, ObjectName::new(NameKind::Relation, self.schema.0, &index.name))).collect()
+        indexes.map(|index| (index.oid(), ObjectName::new(NameKind::Relation, self.schema.0, &index.name))).collect()
     }
 
     fn constraints(&self) -> Vec<(u32, &str)> {
@@ -349,7 +349,7 @@ impl CatalogObject for Table {
     fn remove(&mut self, ObjectAddress { id, part }: ObjectAddress) {
         match part {
             ObjectPart::Whole => {
-                self.indexes.retain(|index| index.id.0 != id);
+                self.indexes.retain(|index| index.oid() != id);
                 self.checks.retain(|check| check.id != id);
                 self.triggers.retain(|trigger| trigger.id != id);
                 self.security.policies.retain(|policy| policy.id != id);

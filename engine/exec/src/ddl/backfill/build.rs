@@ -17,7 +17,7 @@ use quorate_planner::catalog::stored::UsedObject;
 use quorate_planner::catalog::{CatalogView, Index, IndexId, Table};
 use quorate_planner::plan::BoundIndex;
 use quorate_storage::{Feature, Span};
-use quorate_txn::{Isolation, Scan, Transaction, WriteBatch};
+use quorate_txn::{Client, Isolation, Scan, Transaction, WriteBatch};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use std::collections::BTreeSet;
@@ -81,7 +81,7 @@ pub async fn build_index(writer: &mut CatalogWriter<'_, '_>, table: &Table, inde
     let bound = bind_indexes(&writer.view, &layout.table)?;
     let (mut rows, mut bulk) = (TablePager::new(writer, &layout), BulkWriter::new(&layout));
     let tracker = writer.context.env.facts.state.activity.track_progress(ProgressCommand::CreateIndex, table.id.0);
-    tracker.update(|progress| progress.index = index.id.0);
+    tracker.update(|progress| progress.index = index.oid());
     while let Some(mut page) = rows.next(writer).await? {
         writer.context.env.facts.job.add_rows_written(page.len());
         append_index_values(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
@@ -174,7 +174,7 @@ pub async fn write_secondary(
     Ok(())
 }
 
-/// Gives every index of the table a new id, so that its data can be written beside the old.
+/// Gives every index of the table a new id, so that its data can be written beside the old. The OIDs stay.
 pub async fn renew_index_ids(writer: &mut CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
     if table.partitioning.is_some() {
         // A partitioned table has no entries, and its partitions refer to its indexes by id.
@@ -184,9 +184,16 @@ pub async fn renew_index_ids(writer: &mut CatalogWriter<'_, '_>, table: &mut Tab
     for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
         let id = IndexId(writer.id().await?);
         writer.context.env.facts.deferred.transfer_constraint_mode(index.id, id);
-        (index.id, index.has_shapes) = (id, index.has_shapes || has_shapes);
+        index.first_id = first_id_after_renewal(writer.context.client, index);
+        index.id = id;
+        index.has_shapes |= has_shapes;
     }
     Ok(())
+}
+
+/// The [`Index::first_id`] of an index that takes the place of `old`, and keeps its OID if the cluster version allows that.
+pub fn first_id_after_renewal(client: &Client, old: &Index) -> Option<IndexId> {
+    old.first_id.or(client.version().has(Feature::IndexOids).then_some(old.id))
 }
 
 /// Fails if one of the rows, whose entries have just been written, clashes with another that has its entry by now.

@@ -18,7 +18,7 @@
 //!
 //! REINDEX builds a second index in the same way, which takes the place of the first in step 3.
 
-use super::build::{KEYS_PER_REQUEST, append_index_values, duplicate_key_error};
+use super::build::{KEYS_PER_REQUEST, append_index_values, duplicate_key_error, first_id_after_renewal};
 use super::bulk::{IndexEntryBatch, chunk_bytes};
 use super::separate_txn::{MovedComments, change_table, change_with_comments};
 use crate::Row;
@@ -97,9 +97,10 @@ pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex
             };
             let (guard, built) = build(context, &table, &second, ProgressCommand::ReindexConcurrently).await?;
             (new.id, new.ready, unfinished) = (built.id, true, Some(guard));
+            new.first_id = first_id_after_renewal(client, index);
         }
-        let comments: Vec<_> = catalog.comments_on(index.id.0).map(|(part, text)| (part, text.to_owned())).collect();
-        let moved = MovedComments { from: index.id.0, to: new.id.0, comments: &comments };
+        let comments: Vec<_> = catalog.comments_on(index.oid()).map(|(part, text)| (part, text.to_owned())).collect();
+        let moved = MovedComments { from: index.oid(), to: new.oid(), comments: &comments };
         change_with_comments(client, table.id, LockWait::Wait, moved, |now| {
             // Any other change of either index would be lost.
             if now.index(index.id) != table.index(index.id) || now.index(new.id).is_none() {
@@ -132,7 +133,7 @@ async fn build(
     let unfinished =
         IndexBuildGuard { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
     let tracker = facts.state.activity.track_progress(command, table.id.0);
-    tracker.update(|progress| (progress.index, progress.phase) = (index.id.0, ProgressPhase::Waiting));
+    tracker.update(|progress| (progress.index, progress.phase) = (index.oid(), ProgressPhase::Waiting));
     if is_new && command != ProgressCommand::CreateIndex {
         super::writer_wait::without_writers(context, table.id, add_unready_index(client, table, &index)).await?;
     } else if is_new {

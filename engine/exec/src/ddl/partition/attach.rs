@@ -293,7 +293,7 @@ pub fn refuse_inherited_index_drop(
     object: ObjectAddress,
     goes: impl Fn(u32) -> bool,
 ) -> Result<()> {
-    let index = writer.view.table_of_constraint(object.id).and_then(|table| table.index(IndexId(object.id)));
+    let index = writer.view.table_of_constraint(object.id).and_then(|table| table.index_by_oid(object.id));
     // See `attach_index` for parents that do not exist.
     let stays = |parent: &IndexId| !goes(parent.0) && writer.view.containing_descriptor(parent.0).is_some();
     let Some(parent) = index.and_then(|index| index.parent).filter(stays) else { return Ok(()) };

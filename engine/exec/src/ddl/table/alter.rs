@@ -1,7 +1,7 @@
 //! ALTER TABLE and ALTER INDEX.
 
 use super::constraint::{self, contains_nulls_error};
-use super::create;
+use super::{create, row_stamp};
 use crate::Row;
 use crate::ddl::access::owner;
 use crate::ddl::backfill::build::{self, TablePager};
@@ -16,7 +16,7 @@ use crate::state::sequences::SequenceState;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
     CatalogObject, Column, ColumnId, MissingValue, ObjectAddress, ObjectPart, Relation, Sequence, SequenceOptions,
-    Table, TableId,
+    StoredSql, Table, TableId,
 };
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::changes::ddl::{AlterAction, ColumnConversion, NewIndex};
@@ -103,7 +103,7 @@ pub async fn alter_table(
                 let view = Some(definition::view_with_stored_query(writer, view).await?);
                 writer.put_table(Table { view, ..writer.table(id)?.as_ref().clone() }).await?;
             }
-            AlterAction::SetStamps(is_wanted) => Box::pin(super::row_stamp::set(writer, id, *is_wanted)).await?,
+            AlterAction::SetStamps(is_wanted) => Box::pin(row_stamp::set(writer, id, *is_wanted)).await?,
             AlterAction::SetOwner(spec) => owner::set(writer, (ObjectClass::Table, id.0), spec).await?,
             AlterAction::Validate { name, condition } => {
                 constraint::validate(writer, id, name, condition.as_ref()).await?;
@@ -130,6 +130,7 @@ async fn apply_descriptor_action(writer: &mut CatalogWriter<'_, '_>, id: TableId
         }
         AlterAction::RenameColumn { column, name, checks } => {
             column_mut(&mut table, *column)?.name = name.clone();
+            row_stamp::refuse_column_that_hides_stamps(&table)?;
             table.rewrite_checks(checks);
         }
         AlterAction::EnableRowSecurity(enabled) => table.security.enabled = *enabled,
@@ -208,12 +209,13 @@ async fn add_column(
     let mut table = writer.table(id)?.as_ref().clone();
     let before = TableLayout::new(Arc::new(table.clone()));
     let place = table.add_column(definition::column_with_stored_default(writer, column).await?);
+    row_stamp::refuse_column_that_hides_stamps(&table)?;
     let mut numbers = None;
-    if let Some((name, options)) = serial {
-        let owner = (id, table.columns[place].id);
-        let (sequence, default) = create::create_serial(writer, table.schema, name, options, owner).await?;
+    if let Some(serial) = serial {
+        let (sequence, default) = sequence_for_new_column(writer, &table, place, serial).await?;
         table.columns[place].default = Some(default);
-        numbers = Some((SequenceState::start(options), sequence));
+        let state = writer.serial_states.get(&sequence.id).copied();
+        numbers = Some((state.unwrap_or_else(|| SequenceState::start(&sequence.options)), sequence));
     }
     if let Some(fill) = fill.filter(|fill| serial.is_none() && has_constant_fill(column, fill, writer.context.client)) {
         // An error in the data, like a NULL that is not allowed, counts only if the table has a row.
@@ -279,8 +281,27 @@ async fn add_column(
     writer.finish_conversion(conversion, &after.table).await?;
     if let Some((state, sequence)) = numbers {
         writer.start_sequence(sequence.id, state).await?;
+        writer.serial_states.insert(sequence.id, state);
     }
     Ok(())
+}
+
+/// The sequence and the default of a new serial column. A partition shares those of its root, which has got the column first.
+async fn sequence_for_new_column(
+    writer: &mut CatalogWriter<'_, '_>,
+    table: &Table,
+    place: usize,
+    (name, options): &(String, SequenceOptions),
+) -> Result<(Sequence, StoredSql)> {
+    let column = &table.columns[place];
+    let Some(root) = writer.view.ancestors(table).last().cloned() else {
+        return create::create_serial(writer, table.schema, name, options, (table.id, column.id)).await;
+    };
+    let shared = root.position_of_name(&column.name).and_then(|place| {
+        let above = &root.columns[place];
+        Some((Sequence::clone(writer.view.sequence_of((root.id, above.id))?), above.default.clone()?))
+    });
+    shared.ok_or_else(|| Error::internal("a partition gets a serial column that its root lacks"))
 }
 
 /// The next value of a sequence that no other transaction sees yet.
@@ -399,7 +420,7 @@ pub async fn drop_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId) -
 
 async fn drop_constraint(writer: &mut CatalogWriter<'_, '_>, id: TableId, name: &str, cascade: bool) -> Result<()> {
     let table = writer.table(id)?;
-    let keys = table.all_indexes().filter(|index| index.constraint).map(|index| (index.id.0, index.name.as_str()));
+    let keys = table.all_indexes().filter(|index| index.constraint).map(|index| (index.oid(), index.name.as_str()));
     let found = keys.chain(table.constraints()).find(|(_, known)| *known == name);
     let (constraint, _) = found.ok_or_else(|| undefined_constraint_error(&table, name))?;
     drop::drop_objects(writer, &[ObjectAddress::whole(constraint)], cascade).await

@@ -108,7 +108,7 @@ async fn add_like_parts(writer: &mut CatalogWriter<'_, '_>, table: &mut Table, c
             CommentOn::Column(column) => Some((table.id.0, column.0)),
             CommentOn::Check(name) => table.checks.iter().find(|check| check.name == *name).map(|check| (check.id, 0)),
             CommentOn::Index(name, part) => {
-                table.all_indexes().find(|index| index.name == *name).map(|index| (index.id.0, *part))
+                table.all_indexes().find(|index| index.name == *name).map(|index| (index.oid(), *part))
             }
         };
         if let Some((object, part)) = place {
@@ -156,7 +156,8 @@ pub async fn new_index(writer: &mut CatalogWriter<'_, '_>, index: &NewIndex) -> 
 /// Adapts a new index to the cluster version: it gets the newest key format that all nodes write. It loses its operator
 /// classes and bytewise collations if the cluster has nodes of 0.2.0, which accept them but cannot store them.
 pub fn adapt_to_cluster_version(client: &Client, index: &NewIndex) -> NewIndex {
-    let mut index = Index { has_shapes: client.version().has(Feature::ExactKeys), ..index.clone() };
+    // A copy of another index does not get that one's OID.
+    let mut index = Index { has_shapes: client.version().has(Feature::ExactKeys), first_id: None, ..index.clone() };
     if !client.version().has(Feature::TaggedDescriptors) {
         for key in index.columns.iter_mut().filter(|key| key.sort_key_collation().is_none()) {
             (key.class, key.collation, key.collate) = (0, 0, false);
@@ -173,12 +174,17 @@ pub async fn add_rowid(writer: &mut CatalogWriter<'_, '_>, table: &mut Table) ->
     new_index(writer, &NewIndex { name, columns, unique: true, ..NewIndex::default() }).await
 }
 
-/// CREATE INDEX.
+/// CREATE INDEX. If the table has an index with this id, as for REINDEX, the new one takes its place and its OID.
 pub async fn create_index(writer: &mut CatalogWriter<'_, '_>, table: TableId, index: &NewIndex) -> Result<()> {
-    let (interrupted, index) = (index.id, new_index(writer, index).await?);
+    let replaced = index.id;
+    let mut index = new_index(writer, index).await?;
     let mut table = writer.table(table)?.as_ref().clone();
-    table.indexes.retain(|known| known.id != interrupted);
-    writer.context.env.facts.deferred.transfer_constraint_mode(interrupted, index.id);
+    if table.partitioning.is_none() {
+        index.first_id =
+            table.index(replaced).and_then(|old| build::first_id_after_renewal(writer.context.client, old));
+    }
+    table.indexes.retain(|known| known.id != replaced);
+    writer.context.env.facts.deferred.transfer_constraint_mode(replaced, index.id);
     table.indexes.push(index.clone());
     build::build_index(writer, &table, &index).await?;
     writer.put_table(table).await

@@ -1,6 +1,7 @@
 //! The actions of ALTER TABLE that change how keys are enforced.
 
 use super::{alter, create, trigger_switch};
+use crate::ddl::backfill::build::first_id_after_renewal;
 use crate::ddl::writer::CatalogWriter;
 use crate::eval::Env;
 use quorate_planner::catalog::{Index, Table, TableId};
@@ -32,18 +33,34 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &Key
         }
         KeyChange::Adopt(name, key) if !change.rebuilds_index() => {
             for index in table.indexes.iter_mut().filter(|index| index.name == *name) {
-                *index = Index { id: index.id, ..Index::clone(key) };
+                *index = Index { id: index.id, first_id: index.first_id, ..Index::clone(key) };
             }
         }
-        KeyChange::Adopt(name, key) => {
-            table.indexes.retain(|index| index.name != *name);
-            writer.put_table(table).await?;
-            return if key.primary_key {
-                add_primary_key(writer, id, key).await
-            } else {
-                create::create_index(writer, id, key).await
-            };
-        }
+        KeyChange::Adopt(name, key) => return rebuild_as_constraint(writer, table, name, key).await,
+    }
+    writer.put_table(table).await
+}
+
+/// Replaces the index `name` by a constraint whose entries have another form. The new index gets the OID and the comments.
+async fn rebuild_as_constraint(
+    writer: &mut CatalogWriter<'_, '_>,
+    mut table: Table,
+    name: &str,
+    key: &Index,
+) -> Result<()> {
+    let (id, before) = (table.id, writer.view.clone());
+    let old = table.indexes.extract_if(.., |index| index.name == name).next();
+    let old = old.ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
+    writer.put_table(table).await?;
+    if key.primary_key {
+        add_primary_key(writer, id, key).await?;
+    } else {
+        create::create_index(writer, id, key).await?;
+    }
+    let mut table = Table::clone(&*writer.table(id)?);
+    if let Some(new) = std::iter::once(&mut table.primary).chain(&mut table.indexes).find(|it| it.name == key.name) {
+        new.first_id = first_id_after_renewal(writer.context.client, &old);
+        before.comments_on(old.oid()).for_each(|(part, text)| writer.set_comment(new.oid(), part, Some(text)));
     }
     writer.put_table(table).await
 }

@@ -3,7 +3,7 @@
 use crate::ddl::drop;
 use crate::ddl::writer::CatalogWriter;
 use crate::dml::xmin_stamp;
-use quorate_planner::catalog::table::row_stamp::XMIN_COLUMN_ID;
+use quorate_planner::catalog::table::row_stamp::{XMIN_COLUMN_ID, XMIN_NAME};
 use quorate_planner::catalog::{ObjectAddress, Table, TableId};
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
@@ -43,5 +43,15 @@ pub fn add(writer: &CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
         return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
     }
     table.add_xmin_stamps(&xmin_stamp(writer.context.txn));
-    Ok(())
+    refuse_column_that_hides_stamps(table)
+}
+
+/// Fails if a table has both stamps and a column of their name, which a query would read in their place.
+pub fn refuse_column_that_hides_stamps(table: &Table) -> Result<()> {
+    if !table.has_xmin_stamps() || table.position_of_name(XMIN_NAME).is_none() {
+        return Ok(());
+    }
+    let message = format!("column name \"{XMIN_NAME}\" conflicts with a system column name");
+    let hint = "Give the column another name, or leave the table without the option xmin.";
+    Err(Error::new(SqlState::DUPLICATE_COLUMN, message).with_hint(hint))
 }

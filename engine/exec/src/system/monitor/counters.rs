@@ -124,7 +124,7 @@ pub fn fill_index_stats(rows: &mut SystemRows<'_>, tally: DatabaseCounters) {
             let counts = tally.table_counts(table.id.0, Some(index.id.0));
             rows.push([
                 ("relid", oid(table.id.0)),
-                ("indexrelid", oid(index.id.0)),
+                ("indexrelid", oid(index.oid())),
                 ("schemaname", text(schema_name(rows.env, table.schema))),
                 ("relname", text(&table.name)),
                 ("indexrelname", text(&index.name)),

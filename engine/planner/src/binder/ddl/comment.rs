@@ -105,7 +105,7 @@ impl Binder<'_> {
     fn constraint_id(&self, table: &Table, name: &ast::Ident) -> Result<(u32, u32)> {
         let wanted = ident(name);
         let index = table.all_indexes().find(|index| index.constraint && index.name == wanted);
-        let index = index.map(|index| (index.id.0, CONSTRAINT_COMMENT_COLUMN));
+        let index = index.map(|index| (index.oid(), CONSTRAINT_COMMENT_COLUMN));
         let check = || table.checks.iter().find(|check| check.name == wanted).map(|check| (check.id, 0));
         let key = || table.foreign_keys.iter().find(|key| key.name == wanted).map(|key| (key.id, 0));
         match index.or_else(check).or_else(key) {

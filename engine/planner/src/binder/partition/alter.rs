@@ -6,7 +6,6 @@
 use super::super::Binder;
 use super::super::scope::ident;
 use crate::binder::ddl::table::not_null;
-use crate::binder::expr::data_type;
 use crate::catalog::table::row_stamp::XMIN_NAME;
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
@@ -243,9 +242,9 @@ fn without_constraints(column: &ast::ColumnDef) -> Result<ast::ColumnDef> {
             }
         )
     };
-    if data_type::serial_base_type(&column.data_type).is_some() || column.options.iter().any(is_identity) {
-        let message = "cannot add a serial or identity column to a table that has partitions";
-        return Err(Error::unsupported(message, "Create a sequence, and add the column with DEFAULT nextval(...)."));
+    if column.options.iter().any(is_identity) {
+        let message = "cannot add an identity column to a table that has partitions";
+        return Err(Error::unsupported(message, "Add it with the type serial or bigserial."));
     }
     let mut column = column.clone();
     column.options.retain(|it| {

@@ -9,7 +9,7 @@ use super::access::role::{Ownership, Role};
 use super::basis::{CatalogLookup, LookupTrace};
 use super::depend::DependencyGraph;
 use super::descriptor::{
-    ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, SequenceId, Table, TableId,
+    ColumnId, Database, DatabaseId, Index, IndexId, RoleId, Schema, SchemaId, SequenceId, Table, TableId,
 };
 use super::kind::{CatalogObject, DescriptorKind, NameKind, SharedDescriptor};
 use super::object::{Dependency, ObjectAddress, ObjectPart};
@@ -43,7 +43,7 @@ impl Relation {
     pub fn oid(&self) -> u32 {
         match self {
             Relation::Table(table) => table.id.0,
-            Relation::Index(_, index) => index.0,
+            Relation::Index(table, index) => table.index(*index).map_or(index.0, Index::oid),
             Relation::Sequence(sequence) => sequence.id.0,
             Relation::Virtual(table) => table.oid,
         }
@@ -89,8 +89,8 @@ pub struct CatalogView {
     names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
     /// For each index and constraint, the descriptor that holds it.
     holders: OrdMap<u32, u32>,
-    /// For each index over a hidden row id, its table. Such an index is no member, since no statement can name it.
-    hidden_indexes: OrdMap<u32, u32>,
+    /// The table of each index id that `holders` lacks: that of an index over a hidden row id, or one that is not its index's OID.
+    unlisted_index_ids: OrdMap<u32, u32>,
     /// The names of constraints that are no indexes, with their schema and id.
     constraint_names: OrdSet<(SchemaId, String, u32)>,
     /// The hashes of names of more than 63 bytes, each with the descriptor that has it.
@@ -263,7 +263,7 @@ impl CatalogView {
         self.holders.extend(descriptor.index_and_constraint_ids().into_iter().map(|member| (member, id)));
         self.constraint_names.extend(constraint_names(&*descriptor));
         let shared = SharedDescriptor::new(descriptor);
-        self.hidden_indexes.extend(hidden_rowid_index(&shared).map(|index| (index, id)));
+        self.unlisted_index_ids.extend(unlisted_index_ids(&shared).map(|index| (index, id)));
         self.owned_sequences.extend(owned_sequence(&shared));
         self.long_names.extend(long_names::long_name_entries(&shared));
         self.unresolved.extend(has_unresolved_sql(&shared).then_some(id));
@@ -284,8 +284,8 @@ impl CatalogView {
         for member in descriptor.index_and_constraint_ids() {
             self.holders.remove(&member);
         }
-        if let Some(index) = hidden_rowid_index(&descriptor) {
-            self.hidden_indexes.remove(&index);
+        for index in unlisted_index_ids(&descriptor) {
+            self.unlisted_index_ids.remove(&index);
         }
         for name in constraint_names(&*descriptor) {
             self.constraint_names.remove(&name);
@@ -357,8 +357,12 @@ fn owned_sequence(descriptor: &SharedDescriptor) -> Option<(u32, u32)> {
     Some((sequence.owned_by?.0.0, sequence.id.0))
 }
 
-fn hidden_rowid_index(descriptor: &SharedDescriptor) -> Option<u32> {
-    Table::within(descriptor).filter(|table| !table.has_primary_key()).map(|table| table.primary.id.0)
+fn unlisted_index_ids(descriptor: &SharedDescriptor) -> impl Iterator<Item = u32> {
+    Table::within(descriptor).into_iter().flat_map(|table| {
+        let hidden = (!table.has_primary_key()).then_some(table.primary.id);
+        let unlisted = table.all_indexes().filter(move |index| index.first_id.is_some() || Some(index.id) == hidden);
+        unlisted.map(|index| index.id.0)
+    })
 }
 
 fn constraint_names(descriptor: &dyn CatalogObject) -> Vec<(SchemaId, String, u32)> {
@@ -390,7 +394,8 @@ impl CatalogView {
         let last_before = |tag: u8| self.descriptors.range(..(tag, 0)).next_back().map(|(key, _)| *key);
         let last = self.descriptors.get_max().map(|(key, _)| *key);
         let of_kinds = std::iter::successors(last, |(tag, _)| last_before(*tag)).map(|(_, id)| id);
-        of_kinds.chain(self.holders.get_max().map(|(id, _)| *id)).max().unwrap_or_default()
+        let of_parts = [&self.holders, &self.unlisted_index_ids].into_iter().filter_map(|ids| Some(ids.get_max()?.0));
+        of_kinds.chain(of_parts).max().unwrap_or_default()
     }
 
     /// The descriptor of one kind with this id.
@@ -436,7 +441,7 @@ impl CatalogView {
         match self.containing_descriptor(oid) {
             Some(SharedDescriptor::Table(table)) if table.id.0 == oid => Some(Relation::Table(table.clone())),
             Some(SharedDescriptor::Table(table)) => {
-                table.index(IndexId(oid)).map(|it| Relation::Index(table.clone(), it.id))
+                table.index_by_oid(oid).map(|it| Relation::Index(table.clone(), it.id))
             }
             Some(SharedDescriptor::Sequence(sequence)) => Some(Relation::Sequence(sequence.clone())),
             _ => system::by_oid(oid).map(Relation::Virtual),
@@ -449,9 +454,10 @@ impl CatalogView {
         self.get(*self.holders.get(&oid)?)
     }
 
-    /// The table of an index, even of one over a hidden row id.
+    /// The table of the index with this id, even of one over a hidden row id.
     pub(super) fn table_of_any_index(&self, index: u32) -> Option<&Arc<Table>> {
-        self.table_of_constraint(index).or_else(|| self.get(*self.hidden_indexes.get(&index)?))
+        let table = self.table_of_constraint(index).or_else(|| self.get(*self.unlisted_index_ids.get(&index)?))?;
+        table.index(IndexId(index)).map(|_| table)
     }
 
     /// The sequences that belong to the columns of a table, in the order of the columns' ids.

@@ -138,6 +138,11 @@ impl Descriptor {
         is_possible
     }
 
+    /// Whether nodes of cluster version 6 can read it.
+    pub fn is_of_version_6(&self) -> bool {
+        !matches!(self, Descriptor::Table(table) if table.all_indexes().any(|index| index.first_id.is_some()))
+    }
+
     /// The bytes that 0.2.0 reads; `None` if the descriptor holds anything that 0.2.0 does not know.
     pub fn to_format1(&self) -> Option<Vec<u8>> {
         with_format_byte(FORMAT_POSITIONAL, &format1::from_tagged(&fields::bytes_of(self))?).ok()

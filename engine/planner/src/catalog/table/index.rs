@@ -223,6 +223,12 @@ impl IndexColumn {
 }
 
 impl Index {
+    /// The identity of the index in the system tables, in `regclass` values, in comments and in dependencies. Unlike the
+    /// id, it outlasts TRUNCATE and rewrites, from cluster version 7 on. A partitioned index has no entries, so its id is its OID.
+    pub fn oid(&self) -> u32 {
+        self.first_id.unwrap_or(self.id).0
+    }
+
     /// The keys, each with its expression unless it is a column.
     pub fn keys(&self) -> impl Iterator<Item = (&IndexColumn, Option<&KeyExpression>)> {
         let mut expressions = self.expressions.iter();

@@ -135,7 +135,7 @@ pub(in crate::catalog) fn partition_dependencies(table: &Table, catalog: &Catalo
         let above = ObjectAddress::column(parent.id.0, parent.corresponding_column(table, column.id));
         edges.push(ObjectAddress::column(table.id.0, column.id).uses(above, DependencyKind::Auto));
     }
-    let indexes = table.all_indexes().filter_map(|index| Some((index.id.0, index.parent?.0)));
+    let indexes = table.all_indexes().filter_map(|index| Some((index.oid(), index.parent?.0)));
     let checks = table.checks.iter().map(|check| (check.id, &check.name));
     let named = checks.chain(table.foreign_keys.iter().map(|key| (key.id, &key.name)));
     let named = named.filter_map(|(id, name)| Some((id, catalog.inherited_constraint(table, name)?)));

@@ -141,7 +141,7 @@ impl Binder<'_> {
             };
             taken.push(index.name.clone());
             for part in [0, CONSTRAINT_COMMENT_COLUMN] {
-                self.copy_comment(copy, (old.id.0, part), CommentOn::Index(index.name.clone(), part), made);
+                self.copy_comment(copy, (old.oid(), part), CommentOn::Index(index.name.clone(), part), made);
             }
             if is_primary && !index.primary_key {
                 table.primary = index.clone();
