@@ -10,6 +10,7 @@
 
 use super::OptimizerOptions;
 use super::estimate::Estimator;
+use super::order::can_stop_early;
 use super::rewrite::conjuncts_of;
 use super::scan::access::{self, ScanOrder};
 use super::scan::reorder_scan_columns;
@@ -36,18 +37,38 @@ pub(super) struct BuiltNode {
     pub(super) order: ScanOrder,
 }
 
+impl BuiltNode {
+    /// The columns of its rows, in the order of their slots.
+    pub(super) fn columns(&self) -> Vec<Col> {
+        self.layout.iter().zip(&self.node.types).map(|(id, ty)| Col { id: *id, ty: ty.clone() }).collect()
+    }
+}
+
 /// The requirements that the operators above place on a relation.
 #[derive(Clone, Default)]
 pub(super) struct Requirements {
     pub(super) columns: BTreeSet<ColId>,
     /// An order that would save a sort.
     pub(super) order: ScanOrder,
-    /// At most so many rows will be read.
+    /// At most so many rows will be read, if they come in the whole of that order.
     pub(super) limit: Option<Expr>,
     /// About so many rows will be read, if they come in that order. Unlike `limit`, it promises nothing.
     pub(super) expected: Option<f64>,
     /// How many of those rows OFFSET drops.
     pub(super) skipped: f64,
+    pub(super) saving: ScanSaving,
+}
+
+/// The way in which a scan comes to read only the expected rows.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum ScanSaving {
+    /// The operators above stop early if the rows have at least the first key of the order.
+    #[default]
+    OrderPrefix,
+    /// An operator in between locks rows or has effects. It sees fewer rows only if a scan has the whole order.
+    WholeOrder,
+    /// The scan jumps from group to group, which it cannot do under a filter.
+    SkipScan,
 }
 
 impl Requirements {
@@ -93,6 +114,8 @@ pub(super) struct Planner {
     pub(super) rows_filtered: Option<f64>,
     /// The passes of dependent joins that are being planned, one inside the other.
     pub(super) open_passes: usize,
+    /// The number of times that a leaf of a join has been planned for the rows of the other side.
+    pub(super) parameterized_plans: usize,
 }
 
 impl Planner {
@@ -119,6 +142,7 @@ impl Planner {
             fired: RuleSet::default(),
             rows_filtered: None,
             open_passes: 0,
+            parameterized_plans: 0,
         }
     }
 
@@ -259,6 +283,10 @@ impl Planner {
         match rel {
             Rel::Filter { input, predicate } => {
                 let mut all = conjuncts_of(predicate);
+                // A condition with a subquery is not pushed down, but one with the value of an init plan is.
+                if self.options.optimizer && !matches!(*input, Rel::Table { .. }) {
+                    all = self.lift_uncorrelated(all)?;
+                }
                 all.extend(conjuncts);
                 if self.options.optimizer || matches!(*input, Rel::Table { lock: Some(_), .. }) {
                     return self.build(*input, all, want);
@@ -284,8 +312,12 @@ impl Planner {
             Rel::SetOp { operation, all, mut left, mut right, columns } => {
                 let is_append = operation == SetOperation::Union && all && self.allows(OptimizerRule::UnionPushdown);
                 let mut conjuncts = conjuncts;
-                if is_append {
-                    self.push_into_branches(&mut conjuncts, &columns, [&mut *left, &mut *right]);
+                if self.allows(OptimizerRule::UnionPushdown) {
+                    self.push_into_branches((operation, all), &mut conjuncts, &columns, [&mut *left, &mut *right]);
+                }
+                if is_append && let Some(below) = self.merge_requirements(&columns, conjuncts.len(), want) {
+                    let built = self.merge_branches([*left, *right], &columns, &below)?;
+                    return self.filter(built, conjuncts);
                 }
                 let limit = want.limit.clone().filter(|_| is_append && conjuncts.is_empty() && want.order.is_empty());
                 let built = self.set_op(operation, all, *left, *right, columns, limit)?;
@@ -351,7 +383,7 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let first = self.expected_rows_read(want).filter(|_| access::satisfies_order(&built.order, &want.order));
+        let first = self.expected_rows_read(want).filter(|_| can_stop_early(&built.order, want));
         let before =
             std::mem::replace(&mut self.rows_filtered, first.map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY));
         let filtered = self.filter(built, conjuncts);
@@ -445,7 +477,15 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let order = self.index_order(&keys, &input).filter(|_| self.options.optimizer);
+        let mut order = self.index_order(&keys, &input);
+        let has_all_keys = order.len() == keys.len();
+        let stops_early = !order.is_empty() && can_stop_early(&order, want);
+        let first = if stops_early { self.first_rows(want) } else { None };
+        if !has_all_keys && first.is_some() {
+            // No scan provides the next key.
+            order.push((self.new_col(), false));
+        }
+        let order = (self.options.optimizer && (has_all_keys || first.is_some())).then_some(order);
         // The first rows in another order may be any rows of this one.
         let fits =
             want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfies_order(order, &want.order));
@@ -469,14 +509,15 @@ impl Planner {
                 // Each page has the plan of the first.
                 let expected =
                     page.as_ref().map(|it| self.estimator.limit_rows(&it.size)).or(self.expected_rows_read(want));
-                Requirements { columns, order, limit: limit.clone(), expected, skipped: 0.0 }
+                Requirements { order, limit: limit.clone(), expected, ..Requirements::columns(columns) }
             }
             None => Requirements {
                 columns,
                 order: order.clone().unwrap_or_default(),
-                limit: limit.clone().filter(|_| order.is_some()),
-                expected: want.expected.filter(|_| fits && order.is_some()),
+                limit: limit.clone().filter(|_| order.is_some() && has_all_keys),
+                expected: first.or(want.expected.filter(|_| fits && order.is_some())),
                 skipped: want.skipped,
+                saving: want.saving,
             },
         };
         let below = below.with_columns_of(keys.iter().map(|key| &key.expr));
@@ -501,10 +542,9 @@ impl Planner {
         if let Some(page) = page {
             (built, limit) = (self.cut_page(built, page, &mut slotted), None);
         }
-        let types = built.node.types.clone();
-        let rows = built.node.rows;
-        let kind = NodeKind::Sort { input: Box::new(built.node), keys: slotted, limit };
-        Ok(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: order.unwrap_or_default() })
+        let order = order.unwrap_or_default();
+        let presorted = first.map_or(0, |first| self.presorted_keys(&built, &order, first));
+        Ok(BuiltNode { node: self.sort_node(built.node, slotted, presorted, limit), layout: built.layout, order })
     }
 }
 

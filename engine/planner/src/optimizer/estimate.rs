@@ -6,6 +6,7 @@
 
 use super::OptimizerOptions;
 use crate::catalog::{Index, Table, TableId};
+use crate::plan::analysis::pattern::Pattern;
 use crate::plan::choices::{ParameterDependentEstimate, PlanChoices, RuleSet};
 use crate::plan::cost::{self, ScanCosts};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
@@ -36,6 +37,16 @@ impl TableProfile {
         self.statistics.as_ref().map_or(ScanCosts::WITHOUT_STATISTICS, |statistics| {
             ScanCosts::from_statistics(statistics.rows, statistics.width)
         })
+    }
+
+    /// The number of distinct values of a column of the table.
+    pub(super) fn distinct_values(&self, table: &Table, column: crate::catalog::ColumnId) -> f64 {
+        let distinct = match self.statistics.as_ref().and_then(|it| it.columns.get(&column)) {
+            _ if table.unique_index_over(&[column]).is_some() => self.rows,
+            Some(statistics) => statistics.distinct,
+            None => self.rows * cost::DEFAULT_EQUALITY_SELECTIVITY,
+        };
+        distinct.max(1.0)
     }
 
     /// The number of distinct values of the first `count` columns of an index.
@@ -126,12 +137,8 @@ impl Estimator {
         let mut origins = self.origins.borrow_mut();
         for (col, column) in columns.iter().zip(&table.columns) {
             let statistics = profile.statistics.as_ref().and_then(|it| it.columns.get(&column.id)).cloned();
-            let distinct = match &statistics {
-                _ if table.unique_index_over(&[column.id]).is_some() => profile.rows,
-                Some(statistics) => statistics.distinct,
-                None => profile.rows * cost::DEFAULT_EQUALITY_SELECTIVITY,
-            };
-            origins.insert(col.id, ColumnOrigin { rows: profile.rows, distinct: distinct.max(1.0), statistics });
+            let distinct = profile.distinct_values(table, column.id);
+            origins.insert(col.id, ColumnOrigin { rows: profile.rows, distinct, statistics });
         }
     }
 
@@ -197,6 +204,11 @@ impl Estimator {
             }
         };
         keys.into_iter().map(values).product::<f64>().min(rows).max(1.0)
+    }
+
+    /// The value of an expression that reads no row, unless it fails.
+    pub(super) fn evaluate(&self, expr: &Expr) -> Option<Value> {
+        known_value(expr, self.knowledge.evaluator.as_deref())
     }
 
     /// The value of LIMIT or OFFSET, if it is known.
@@ -276,8 +288,9 @@ impl Estimator {
             Expr::Quantified { op: CompareOp::Eq, left, array, all: false } if is_value(array) => {
                 (subject(left)?, ColumnTest::Any(ColumnTest::value(array)))
             }
-            Expr::Like { input, pattern, case_insensitive: false, negated: false, .. } => {
-                (subject(input)?, ColumnTest::Like(ColumnTest::value(pattern)))
+            Expr::Like { .. } | Expr::Regex { .. } | Expr::Call { .. } => {
+                let (input, pattern) = Pattern::of(conjunct)?;
+                (subject(input)?, ColumnTest::Matches(pattern))
             }
             Expr::IsNull { input, negated: false } => (subject(input)?, ColumnTest::Null),
             Expr::Column { .. } => (subject(conjunct)?, ColumnTest::one_of(&[Expr::bool(true)])),
@@ -335,7 +348,7 @@ impl Estimator {
         let (tried, others): (Vec<&Expr>, Vec<&Expr>) = conjuncts.iter().partition(is_tried);
         let read: Vec<ColId> =
             tried.iter().flat_map(|it| columns_of(it)).collect::<BTreeSet<_>>().into_iter().collect();
-        let is_told = |it: &&Expr| !matches!(it, Expr::Like { .. }) && self.as_column_test(it, &local).is_some();
+        let is_told = |it: &&Expr| Pattern::of(it).is_none() && self.as_column_test(it, &local).is_some();
         if statistics.sample.is_empty() || read.len() <= 1 && tried.iter().all(is_told) {
             return None;
         }

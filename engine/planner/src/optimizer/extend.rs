@@ -1,7 +1,10 @@
 //! Computed columns and set-returning functions of the select list.
 
-use super::build::{BuiltNode, Planner, Requirements};
+use super::build::{BuiltNode, Planner, Requirements, ScanSaving};
 use super::limit::apply_early_limit;
+use super::order::definition_of;
+use super::scan::access::common_prefix_length;
+use crate::plan::analysis::implication::cast_preserves_values;
 use crate::plan::analysis::safety::{has_effects, has_subquery};
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
@@ -31,15 +34,26 @@ impl Planner {
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
         let mut below = Requirements {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
-            order: want.order.iter().map(|(id, descending)| (source_column(*id, &columns), *descending)).collect(),
+            order: self.order_of_originals(&want.order, &|id| definition_of(id, &columns).cloned()),
             limit: want.limit.clone().filter(|_| here.is_empty()),
             expected: want.expected.filter(|_| here.is_empty() || self.nearest_sort(&want.order).is_some()),
             skipped: want.skipped,
+            saving: want.saving,
         };
+        if !want.order.is_empty() && columns.iter().any(|(_, expr)| has_effects(expr)) {
+            below.saving = ScanSaving::WholeOrder;
+        } else if below.expected.is_none() && !here.is_empty() {
+            below.expected = self.first_rows_before_filter(want, here.len());
+        }
         below = below.with_columns_of(columns.iter().map(|(_, expr)| expr));
-        if below.order.iter().any(|(id, _)| own.contains(id)) {
-            below.order.clear();
-            (below.limit, below.expected) = (None, None);
+        // The input can provide only the keys before the first computed one.
+        let passed_keys = self.leading_keys_over(&below.order, |id| !own.contains(&id));
+        if passed_keys < below.order.len() {
+            below.expected = if passed_keys > 0 { self.first_rows(&below) } else { None };
+            below.limit = None;
+            if below.expected.is_none() {
+                below.order.clear();
+            }
         }
         let mut built = self.build(input, down, &below)?;
         if columns.is_empty() {
@@ -51,10 +65,8 @@ impl Planner {
             built = apply_early_limit(built, &below, self.expected_rows_read(&below));
         }
         // Rows in the order of a column are in the order of its copy.
-        for key in &mut built.order {
-            key.0 =
-                want.order.iter().map(|(id, _)| *id).find(|id| source_column(*id, &columns) == key.0).unwrap_or(key.0);
-        }
+        let common = common_prefix_length(&built.order, &below.order);
+        built.order[..common].copy_from_slice(&want.order[..common]);
         let mut computed = Vec::with_capacity(columns.len());
         for (col, expr) in columns {
             self.estimator.note_copy(col.id, &expr);
@@ -120,26 +132,22 @@ impl Planner {
     }
 }
 
-/// The column that a computed column is a copy of; the column itself if it is none.
-fn source_column(id: ColId, columns: &[(Col, Expr)]) -> ColId {
-    meter::spend_or_unwind(columns.len() / 16);
-    columns
-        .iter()
-        .find_map(|(col, expr)| match expr {
-            Expr::Column { slot, .. } if col.id == id => Some(*slot),
-            _ => None,
-        })
-        .unwrap_or(id)
-}
-
 /// Puts the definitions of computed columns into a condition where that costs nothing.
 fn inline_cheap_columns(conjunct: &mut Expr, columns: &[(Col, Expr)]) {
     conjunct.transform(&mut |part| {
         let Expr::Column { slot, .. } = part else { return };
         meter::spend_or_unwind(columns.len() / 16);
         let definition = columns.iter().find(|(col, _)| col.id == *slot).map(|(_, expr)| expr);
-        if let Some(definition @ (Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })) = definition {
+        if let Some(definition) = definition.filter(|definition| is_cheap(definition)) {
             *part = definition.clone();
         }
     });
+}
+
+/// Whether a definition is a plain value. The branches of a union widen their columns by casts that an index sees through.
+fn is_cheap(definition: &Expr) -> bool {
+    match definition {
+        Expr::Cast { input, to, .. } => cast_preserves_values(input.ty(), to) && matches!(**input, Expr::Column { .. }),
+        other => matches!(other, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. }),
+    }
 }

@@ -66,6 +66,11 @@ fn try_fold(expr: &mut Expr) -> Option<Expr> {
         {
             null(&Type::Bool)
         }
+        // Trigram indexes and the column engine know only the default escape, which object mappers spell out.
+        Expr::Like { escape, .. } => {
+            escape.take_if(|escape| escape.as_literal().and_then(Value::as_str) == Some("\\"));
+            None
+        }
         Expr::InList { input, list, .. } if is_null(input) && !list.is_empty() => null(&Type::Bool),
         Expr::Not(input) => {
             literal_truth_value(input)?.map_or_else(|| null(&Type::Bool), |value| Some(Expr::bool(!value)))

@@ -2,11 +2,15 @@
 //!
 //! OFFSET over a secondary index skips its entries, and fetches only the rows that come out.
 //!
-//! A limit without numbers is a fence: the rows below are made as if they were asked for alone.
+//! A limit without numbers is a fence: conditions stay above it, and only an order by columns passes, for the first rows. The
+//! fence of a policy lets leakproof conditions and any order pass, since neither can show a row that the policy hides.
 
-use super::build::{BuiltNode, Planner, Requirements, placeholder_node};
+use super::build::{BuiltNode, Planner, Requirements, ScanSaving, placeholder_node};
+use super::order::locks_or_has_effects;
 use super::scan::access;
+use super::scan::nearest::is_under_policy;
 use super::scan::nearest_page::LimitOffset;
+use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Operator, Scan, SortKey};
@@ -33,10 +37,11 @@ impl Planner {
             offset.map(|count| self.hoist_count_to_init_plan(count)),
             limit.map(|count| self.hoist_count_to_init_plan(count)),
         );
-        // The order of a vector index passes the fence of a policy: a distance has no effect, and cannot fail.
-        let is_nearest = is_fence && self.can_provide_nearest_order(&want.order, |id| input.has_visible_column(id));
+        let is_policy = is_fence && is_under_policy(&input);
+        let (down, conjuncts): (Vec<Expr>, Vec<Expr>) =
+            conjuncts.into_iter().partition(|it| is_policy && it.is_leakproof() && !has_subquery(it));
         let most = match is_fence {
-            true => want.limit.clone().filter(|_| conjuncts.is_empty() && (want.order.is_empty() || is_nearest)),
+            true => want.limit.clone().filter(|_| conjuncts.is_empty() && (want.order.is_empty() || is_policy)),
             // The number of rows that tie with the last one is not known in advance.
             false => limit_plus_offset(&limit, &offset).filter(|_| ties.is_empty()),
         };
@@ -48,12 +53,17 @@ impl Planner {
         let fetches_late = dropped >= MIN_LATE_FETCH_OFFSET && ties.is_empty() && self.allows(OptimizerRule::LateFetch);
         let (expected, skipped) = (wanted.map(|rows| rows + dropped), if fetches_late { dropped } else { 0.0 });
         let mut below = Requirements { limit: most, expected, skipped, ..Requirements::columns(want.columns.clone()) };
-        if is_nearest {
+        if is_policy {
             (below.order, below.expected) = (want.order.clone(), want.expected);
+            // A merge of partitions would compute the expressions of the order for hidden rows too.
+            let is_by_columns = self.leading_column_keys(&want.order) == want.order.len();
+            below.saving = if is_by_columns { want.saving } else { ScanSaving::WholeOrder };
+        } else if is_fence && let Some(ordered) = self.first_rows_behind_fence(&input, &conjuncts, want) {
+            below = ordered;
         }
         let below = below.with_columns_of(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
         let outer_page = std::mem::replace(&mut self.page, LimitOffset::of(&input, [&limit, &offset, &below.limit]));
-        let built = self.build(input, Vec::new(), &below);
+        let built = self.build(input, down, &below);
         let is_cut = std::mem::replace(&mut self.page, outer_page).is_some_and(|page| page.is_cut);
         let mut built = built?;
         if is_cut {
@@ -84,6 +94,32 @@ impl Planner {
         let kind = NodeKind::Limit { input: Box::new(built.node), limit, offset, ties: slotted };
         let built = BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: built.order };
         self.filter(built, conjuncts)
+    }
+
+    /// The requirements on the `input` of a fence below the `conjuncts`, if its first rows in an order may be enough.
+    fn first_rows_behind_fence(
+        &mut self,
+        input: &Rel,
+        conjuncts: &[Expr],
+        want: &Requirements,
+    ) -> Option<Requirements> {
+        let passed_keys = self.leading_column_keys(&want.order);
+        if passed_keys == 0 {
+            return None;
+        }
+        let expected = Some(self.first_rows_before_filter(want, conjuncts.len())?);
+        if locks_or_has_effects(input) {
+            return None;
+        }
+        let mut below = Requirements { expected, ..Requirements::columns(want.columns.clone()) };
+        below.order = want.order[..passed_keys].to_vec();
+        if passed_keys < want.order.len() {
+            // An expression must not see hidden rows, so a key that nothing provides stands for it.
+            below.order.push((self.new_col(), false));
+        } else if conjuncts.is_empty() {
+            below.limit.clone_from(&want.limit);
+        }
+        Some(below)
     }
 
     /// A count that only the limit itself could compute becomes an init plan, so that scans and sorts below can use it too. In a

@@ -1,6 +1,7 @@
 //! Rewrites of logical trees that make better plans possible.
 //!
 //! * A WITH query that is used once becomes part of the query (unless it must run once, in a place that runs often).
+//!   One that is NOT MATERIALIZED, or reads rows outside, is copied to each place.
 //! * A condition `EXISTS (...)` or `x IN (SELECT ...)` becomes a semi join, `NOT EXISTS` an anti join, when the
 //!   subquery's references to the outside are conditions of its own WHERE. So does `NOT IN`, if neither side has NULLs.
 //!   A volatile expression that belongs to each outer row keeps the subquery as it is.
@@ -19,6 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Columns of a statement beyond which WITH queries are not copied: copies of copies grow exponentially.
 const MAX_COLUMNS_FOR_CTE_COPY: ColId = 100_000;
+/// The lower limit for a query that has the same rows when it is materialized.
+const MAX_COLUMNS_FOR_OPTIONAL_COPY: ColId = 10_000;
 
 /// The parts of a conjunction.
 pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
@@ -50,7 +53,9 @@ impl Planner {
 
     fn rewrite_top_operator(&mut self, rel: Rel) -> Rel {
         let rel = match rel {
-            Rel::Cte { index, name, columns, outer, shape: _ } => return self.inline_cte(index, name, columns, &outer),
+            Rel::Cte { index, name, columns, outer, shape: _, may_copy } => {
+                return self.inline_cte(index, name, columns, &outer, may_copy);
+            }
             Rel::Filter { input, predicate } => {
                 let input = self.rewrite_rel(*input);
                 let mut predicate = self.rewrite_expr(predicate);
@@ -216,8 +221,15 @@ impl Planner {
         expr
     }
 
-    /// Inlines a WITH query that is used once.
-    fn inline_cte(&mut self, index: usize, name: String, columns: Vec<Col>, outer: &[(ColId, Col)]) -> Rel {
+    /// Inlines a WITH query that is used once, or a copy of it.
+    fn inline_cte(
+        &mut self,
+        index: usize,
+        name: String,
+        columns: Vec<Col>,
+        outer: &[(ColId, Col)],
+        may_copy: bool,
+    ) -> Rel {
         let ids: BTreeMap<ColId, ColId> =
             outer.iter().filter(|(id, col)| *id != col.id).map(|(id, col)| (*id, col.id)).collect();
         let once = self.cte_uses.get(index) == Some(&1);
@@ -235,9 +247,9 @@ impl Planner {
                 query.rel = self.rewrite_rel(query.rel);
                 self.cte_queries[index] = Some(query);
             }
-            return match self.correlated_copy(index, ids) {
+            return match self.copy_cte(index, ids, may_copy) {
                 Some(copy) => rename_output_columns(copy, columns),
-                None => Rel::Cte { index, name, columns, outer: Vec::new(), shape: None },
+                None => Rel::Cte { index, name, columns, outer: Vec::new(), shape: None, may_copy },
             };
         };
         if !ids.is_empty() {
@@ -246,14 +258,22 @@ impl Planner {
         rename_output_columns(Query { rel: self.rewrite_rel(query.rel), columns: query.columns }, columns)
     }
 
-    /// A copy with new columns of a WITH query that reads rows outside: its rows cannot be kept for the whole statement.
-    /// `ids` has the columns outside that the reference knows by other ids than the query.
-    fn correlated_copy(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>) -> Option<Query> {
-        let query = self.cte_queries.get(index).filter(|query| is_correlated(query))?.as_ref()?;
-        if query.rel.is_volatile() || self.next_col > MAX_COLUMNS_FOR_CTE_COPY {
+    /// A copy with new columns of a WITH query that asks for one, or that reads rows outside, so that its rows cannot be
+    /// kept for the whole statement. `ids` has the columns outside that the reference knows by other ids than the query.
+    fn copy_cte(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>, is_asked: bool) -> Option<Query> {
+        let must_copy = is_correlated(self.cte_queries.get(index)?);
+        let query = self.cte_queries[index].as_ref()?;
+        let is_wanted = is_asked
+            && self.allows(OptimizerRule::InlineWith)
+            && self.next_col <= MAX_COLUMNS_FOR_OPTIONAL_COPY
+            && !must_materialize(query);
+        if !(must_copy || is_wanted) || query.rel.is_volatile() || self.next_col > MAX_COLUMNS_FOR_CTE_COPY {
             return None;
         }
         let mut copy = query.clone();
+        if !must_copy {
+            self.record_rule_fired(OptimizerRule::InlineWith);
+        }
         let made = copy.rel.produced_with_subqueries();
         ids.extend(made.into_iter().map(|id| (id, self.new_col())));
         copy.renumber(&|id| ids.get(&id).copied().unwrap_or(id));

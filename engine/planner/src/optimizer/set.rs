@@ -1,7 +1,9 @@
 //! DISTINCT and the set operations.
 
 use super::build::{BuiltNode, Planner, Requirements, leaf_node};
+use super::order::locks_or_has_effects;
 use super::scan::access::ScanOrder;
+use super::window::equal_values_are_identical;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
@@ -19,13 +21,22 @@ impl Planner {
         want: &Requirements,
     ) -> Result<BuiltNode> {
         let ids: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
-        let Some(on) = on else { return self.distinct_rows(input, columns, conjuncts) };
-        let expected = self.skip_scan_requirements(&input, &[], &on, 1.0).and_then(|skipping| skipping.expected);
+        let Some(on) = on else { return self.distinct_rows(input, columns, conjuncts, want) };
+        let skipping = self.skip_scan_requirements(&input, &[], &on, 1.0);
         let below = Requirements::columns(want.columns.union(&ids).copied().collect())
             .with_columns_of(&on)
             .with_columns_of(&conjuncts);
-        let mut built = self.build(input, Vec::new(), &Requirements { expected, ..below })?;
-        if expected.is_some() {
+        let below = match (&skipping, self.first_rows_before_filter(want, conjuncts.len())) {
+            (Some(skipping), _) => Requirements { expected: skipping.expected, saving: skipping.saving, ..below },
+            // The sort below has an order of its own, and looks whether the wanted one begins like it.
+            (None, Some(first)) if !locks_or_has_effects(&input) => {
+                let rows = first * self.group_size(&input, &on).map_or(1.0, |size| size.rows);
+                Requirements { order: want.order.clone(), expected: Some(rows), ..below }
+            }
+            (None, _) => below,
+        };
+        let mut built = self.build(input, Vec::new(), &below)?;
+        if skipping.is_some() {
             self.apply_skip_scan(&mut built, &on, None);
         }
         let (types, rows) = (built.node.types.clone(), self.estimator.estimate_groups(&on, built.node.rows));
@@ -34,12 +45,25 @@ impl Planner {
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: built.order }, conjuncts)
     }
 
-    fn distinct_rows(&mut self, input: Rel, columns: Vec<Col>, conjuncts: Vec<Expr>) -> Result<BuiltNode> {
+    fn distinct_rows(
+        &mut self,
+        input: Rel,
+        columns: Vec<Col>,
+        conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
+        let mut ids = BTreeSet::new();
+        let unique: Vec<Col> = columns.into_iter().filter(|col| ids.insert(col.id)).collect();
+        // The first distinct rows in an order are the first groups.
+        if !want.order.is_empty() && self.first_rows(want).is_some() {
+            let groups: Vec<(Col, Expr)> = unique.iter().map(|col| (col.clone(), col.expr())).collect();
+            if self.first_groups(&input, &groups, 0, want).is_some() {
+                return self.aggregate(input, groups, Vec::new(), Vec::new(), conjuncts, want);
+            }
+        }
         // A condition over compared columns holds for all repetitions of a row.
         let (down, here): (Vec<Expr>, Vec<Expr>) =
             conjuncts.into_iter().partition(|conjunct| !has_subquery(conjunct) && !conjunct.is_volatile());
-        let mut ids = BTreeSet::new();
-        let unique: Vec<Col> = columns.into_iter().filter(|col| ids.insert(col.id)).collect();
         let keys: Vec<Expr> = unique.iter().map(Col::expr).collect();
         let skipping = self.skip_scan_requirements(&input, &down, &keys, 1.0);
         let skips = skipping.is_some();
@@ -53,13 +77,32 @@ impl Planner {
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: ScanOrder::new() }, here)
     }
 
-    /// Moves the conjuncts over the `columns` of a UNION ALL into both its branches, as far as they can be repeated there.
-    pub(super) fn push_into_branches(&mut self, conjuncts: &mut Vec<Expr>, columns: &[Col], branches: [&mut Query; 2]) {
+    /// Moves the conjuncts over the `columns` of a set operation into both its branches, as far as they mean the same there.
+    pub(super) fn push_into_branches(
+        &mut self,
+        (operation, all): (SetOperation, bool),
+        conjuncts: &mut Vec<Expr>,
+        columns: &[Col],
+        branches: [&mut Query; 2],
+    ) {
         let fits = |id: &ColId| {
             let place = columns.iter().position(|col| col.id == *id);
             place.is_none_or(|place| branches.iter().all(|branch| branch.columns[place].ty == columns[place].ty))
         };
-        let moves = |it: &Expr| !has_subquery(it) && !it.is_volatile() && columns_of(it).iter().all(fits);
+        // Rows that are compared must pass or fail together. A plain comparison cannot tell `1.0` from `1.00`, but a cast can.
+        let keeps_equal_rows_together = |it: &Expr| {
+            let read = columns_of(it);
+            it.is_leakproof()
+                || columns.iter().all(|col| !read.contains(&col.id) || equal_values_are_identical(&col.ty))
+        };
+        let means_the_same = |it: &Expr| match (operation, all) {
+            (SetOperation::Union, true) => true,
+            (SetOperation::Union, false) => keeps_equal_rows_together(it),
+            // In a branch, the condition also meets the rows that the operation removes.
+            _ => keeps_equal_rows_together(it) && it.cannot_fail(),
+        };
+        let moves =
+            |it: &Expr| !has_subquery(it) && !it.is_volatile() && columns_of(it).iter().all(fits) && means_the_same(it);
         let (down, here): (Vec<Expr>, Vec<Expr>) = std::mem::take(conjuncts).into_iter().partition(moves);
         *conjuncts = here;
         if down.is_empty() {
@@ -89,18 +132,23 @@ impl Planner {
         let right = self.query(right, limit)?.node;
         let rows = left.rows + right.rows;
         if operation == SetOperation::Union && all {
-            let mut inputs = Vec::new();
-            for side in [left, right] {
-                match side.kind {
-                    // A long chain is nested to the left: its list is taken over, not copied.
-                    NodeKind::Append { inputs: more, selector: None } if inputs.is_empty() => inputs = more,
-                    NodeKind::Append { inputs: more, selector: None } => inputs.extend(more),
-                    _ => inputs.push(side),
-                }
-            }
-            return Ok(leaf_node(NodeKind::Append { inputs, selector: None }, &columns, rows));
+            return Ok(leaf_node(append_node(vec![left, right]), &columns, rows));
         }
         let kind = NodeKind::SetOp { operation, all, left: Box::new(left), right: Box::new(right) };
         Ok(leaf_node(kind, &columns, rows))
     }
+}
+
+/// The rows of the `sides` in turn.
+pub(super) fn append_node(sides: Vec<Node>) -> NodeKind {
+    let mut inputs = Vec::new();
+    for side in sides {
+        match side.kind {
+            // A long chain is nested to the left: its list is taken over, not copied.
+            NodeKind::Append { inputs: more, selector: None } if inputs.is_empty() => inputs = more,
+            NodeKind::Append { inputs: more, selector: None } => inputs.extend(more),
+            _ => inputs.push(side),
+        }
+    }
+    NodeKind::Append { inputs, selector: None }
 }

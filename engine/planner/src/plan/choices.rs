@@ -39,8 +39,12 @@ rules! {
     DerivedEqualities = "derived_equalities",
     /// A correlated aggregate is computed for all groups in one pass, and joined.
     GroupJoin = "group_join",
+    /// Rows that have the first keys of an order are sorted one group of ties at a time.
+    IncrementalSort = "incremental_sort",
     /// Each alternative of an OR reads its own index.
     IndexUnion = "index_union",
+    /// A WITH query that is NOT MATERIALIZED is planned at each place that names it.
+    InlineWith = "inline_with",
     /// Tables are joined in another order than that of the text.
     JoinOrder = "join_order",
     /// A comparison of rows, or an OR of ranges, becomes spans of one index.
@@ -51,6 +55,8 @@ rules! {
     MarkJoin = "mark_join",
     /// A correlated subquery or a lateral side runs once for each distinct outer value.
     Memoize = "memoize",
+    /// The first rows of UNION ALL or of partitions are merged from those of each input.
+    MergeAppend = "merge_append",
     /// MIN and MAX read one entry of an index.
     MinMax = "min_max",
     /// NOT IN over columns without NULLs becomes an anti join.
@@ -63,15 +69,21 @@ rules! {
     PointPlan = "point_plan",
     /// The tables of a view or subquery in FROM take part in the join around it.
     PullUp = "pull_up",
+    /// A union, a nested join or another relation that is no table is looked up for each row of the other side.
+    RelationLookup = "relation_lookup",
     /// `row_number() <= n` limits the rows below the window.
     RowNumberLimit = "row_number_limit",
     /// EXISTS and IN become semi joins, NOT EXISTS an anti join.
     SemiJoin = "semi_join",
     /// A scan jumps from one value of the first key columns to the next.
     SkipScan = "skip_scan",
+    /// The first groups are made of rows in the order of their keys, and the others are not read.
+    StreamingAggregate = "streaming_aggregate",
+    /// A window gives the rows whose frames are complete before it has read their whole partition.
+    StreamingWindow = "streaming_window",
     /// A condition on `ctid` becomes one on the primary key.
     TidKeys = "tid_keys",
-    /// Conditions and limits go into the branches of UNION ALL.
+    /// Conditions go into the branches of set operations, and limits into those of UNION ALL.
     UnionPushdown = "union_pushdown",
     /// The distinct keys of a semi join's subquery are looked up in the other side.
     UniqueKeys = "unique_keys",
@@ -83,7 +95,7 @@ rules! {
 
 /// A set of rules.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct RuleSet(u32);
+pub struct RuleSet(u64);
 
 impl RuleSet {
     /// The rules of a list of names with commas between them.

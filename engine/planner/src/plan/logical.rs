@@ -70,6 +70,8 @@ pub enum Rel {
         /// Equal for the queries that give the same rows for the same values of `outer`. Only the binder uses it, to
         /// recognize a subquery that is written twice.
         shape: Option<usize>,
+        /// NOT MATERIALIZED: the reference may get a copy of the query.
+        may_copy: bool,
     },
     /// A set-returning function.
     Function {

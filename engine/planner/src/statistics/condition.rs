@@ -1,6 +1,7 @@
 //! Conditions on one column, in a form whose share can be computed again for other parameters.
 
 use super::{ColumnStatistics, ConstantEvaluator};
+use crate::plan::analysis::pattern::{Pattern, PatternPrefix};
 use crate::plan::{CompareOp, Expr};
 use quorate_types::Value;
 use std::sync::Arc;
@@ -23,7 +24,7 @@ pub(crate) enum ColumnTest {
     /// Equal to an element of an array.
     Any(Option<Expr>),
     Bound(CompareOp, Option<Expr>),
-    Like(Option<Expr>),
+    Matches(Pattern),
     Null,
 }
 
@@ -72,7 +73,9 @@ impl ColumnTests {
                         }
                     }
                 },
-                ColumnTest::Like(pattern) => share *= self.like_selectivity(value(pattern)),
+                ColumnTest::Matches(pattern) => {
+                    share *= self.pattern_selectivity(pattern.prefix(&|operand| known_value(operand, evaluator)));
+                }
                 ColumnTest::Null => share *= column.nulls,
             }
         }
@@ -93,16 +96,14 @@ impl ColumnTests {
         sum * array.values().len() as f64 / first.len().max(1) as f64
     }
 
-    fn like_selectivity(&self, pattern: Option<Value>) -> f64 {
-        let Some(pattern) = pattern.as_ref().and_then(Value::as_str) else { return PATTERN_SELECTIVITY };
-        let (prefix, rest) = pattern.split_at(pattern.find(['%', '_', '\\']).unwrap_or(pattern.len()));
-        if prefix.is_empty() || !self.column.has_values() {
+    fn pattern_selectivity(&self, prefix: Option<PatternPrefix>) -> f64 {
+        let (Some(PatternPrefix { text: prefix, is_sufficient }), true) = (prefix, self.column.has_values()) else {
             return PATTERN_SELECTIVITY;
-        }
+        };
         let below = |text: String| self.column.less_than_selectivity(Some(&Value::text(text)), false);
-        let with_prefix = (below(format!("{prefix}{}", char::MAX)) - below(prefix.to_owned()))
-            .max(self.column.non_common_value_selectivity());
-        with_prefix * if rest.len() > 1 { PATTERN_SELECTIVITY.sqrt() } else { 1.0 }
+        let with_prefix =
+            (below(format!("{prefix}{}", char::MAX)) - below(prefix)).max(self.column.non_common_value_selectivity());
+        with_prefix * if is_sufficient { 1.0 } else { PATTERN_SELECTIVITY.sqrt() }
     }
 
     /// Whether the share may differ much from one execution to the next.
@@ -111,7 +112,8 @@ impl ColumnTests {
         self.tests.iter().any(|test| match test {
             ColumnTest::Equal(values, _) => self.column.is_skewed() && values.iter().any(varies),
             ColumnTest::Any(value) => varies(value),
-            ColumnTest::Bound(_, value) | ColumnTest::Like(value) => varies(value) && self.column.has_values(),
+            ColumnTest::Bound(_, value) => varies(value) && self.column.has_values(),
+            ColumnTest::Matches(pattern) => varies(&ColumnTest::value(pattern.expr())) && self.column.has_values(),
             ColumnTest::Null => false,
         })
     }

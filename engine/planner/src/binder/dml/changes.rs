@@ -84,7 +84,7 @@ impl Binder<'_> {
             .push(Query { rel: Rel::Values { rows: Vec::new(), columns: Vec::new() }, columns: Vec::new() });
         self.changes.bound.push((index, change));
         let name = format!("change {}", index + 1);
-        let rel = Rel::Cte { index, name, columns: columns.clone(), outer: Vec::new(), shape: None };
+        let rel = Rel::Cte { index, name, columns: columns.clone(), outer: Vec::new(), shape: None, may_copy: false };
         self.extend_query(Query { rel, columns }, exprs)
     }
 

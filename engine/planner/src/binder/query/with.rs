@@ -27,7 +27,7 @@ pub(in crate::binder) struct CteName {
 #[derive(Clone, Debug)]
 pub(super) enum CteBinding {
     /// A query of the statement. The fields are those of [`Rel::Cte`].
-    Query { index: usize, outer: Vec<Col>, shape: Option<usize> },
+    Query { index: usize, outer: Vec<Col>, shape: Option<usize>, may_copy: bool },
     /// A change of rows without RETURNING.
     NoRows,
     /// A query of WITH RECURSIVE that is not bound yet.
@@ -44,7 +44,8 @@ pub(super) enum CteBinding {
 pub(in crate::binder) struct CteDefinition<'a> {
     pub(in crate::binder) alias: FromAlias,
     pub(in crate::binder) query: &'a ast::Query,
-    pub(super) is_materialized: bool,
+    /// MATERIALIZED or NOT MATERIALIZED, if either is written.
+    pub(super) is_materialized: Option<bool>,
 }
 
 impl Binder<'_> {
@@ -86,8 +87,7 @@ impl Binder<'_> {
                 let message = format!("WITH query name \"{}\" specified more than once", alias.name);
                 return self.fail(SqlState::DUPLICATE_ALIAS, message, alias.span);
             }
-            // NOT MATERIALIZED changes no answer, and a query that is used once becomes a part of the whole anyway.
-            let is_materialized = *materialized == Some(ast::CteAsMaterialized::Materialized);
+            let is_materialized = materialized.map(|written| written == ast::CteAsMaterialized::Materialized);
             definitions.push(CteDefinition { alias, query, is_materialized });
         }
         Ok(definitions)
@@ -141,13 +141,14 @@ impl Binder<'_> {
             });
         };
         let columns = self.cte_columns(&definition.alias, &query, names)?;
-        if definition.is_materialized || query.rel.is_volatile() {
+        if definition.is_materialized == Some(true) || query.rel.is_volatile() {
             query.rel = Rel::fence(query.rel);
         }
         let (index, outer) = (self.cte_queries.len(), query.outer_columns());
         let shape = self.cte_equivalence_class(&query, &outer)?;
         self.cte_queries.push(query);
-        Ok(CteName { name: definition.alias.name.clone(), meaning: CteBinding::Query { index, outer, shape }, columns })
+        let meaning = CteBinding::Query { index, outer, shape, may_copy: definition.is_materialized == Some(false) };
+        Ok(CteName { name: definition.alias.name.clone(), meaning, columns })
     }
 
     /// The number that equal WITH queries of subqueries have in common, unless each must run for its effects.
@@ -201,10 +202,10 @@ impl Binder<'_> {
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let rel = match meaning {
-            CteBinding::Query { index, outer, shape } => {
+            CteBinding::Query { index, outer, shape, may_copy } => {
                 meter::count_bytes(2 * outer.len() * size_of::<(ColId, Col)>());
                 let outer = outer.into_iter().map(|col| (col.id, col)).collect();
-                Rel::Cte { index, name: name.clone(), columns: cols, outer, shape }
+                Rel::Cte { index, name: name.clone(), columns: cols, outer, shape, may_copy }
             }
             CteBinding::WorkTable(work, references) => {
                 self.ctes[place].meaning = CteBinding::WorkTable(work.clone(), references + 1);

@@ -2,23 +2,23 @@
 //!
 //! A condition is leakproof if it can neither fail nor have an effect, whatever the row holds: plain comparisons. Only
 //! those may see a row before the policies have checked it. Each table starts behind a fence, through which the
-//! optimizer moves nothing.
+//! optimizer moves only those.
 //!
 //! ```text
 //!   WHERE id = $1              the fence is removed: the optimizer can use all indexes and joins
-//!   WHERE id = $1 AND f(a)     the fence stays, and gets a copy of `id = $1`
+//!   WHERE id = $1 AND f(a)     the fence stays, and `f(a)` above it
 //! ```
 //! A policy with a subquery, a routine or an effect is not evaluated in the scan, so its fence always stays.
 
+use crate::plan::Expr;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{ColId, Query, Rel, columns_of};
 use crate::plan::walk::{queries_mut, rels_mut};
-use crate::plan::{Expr, JoinKind};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
-/// Removes the fences of the `guarded` tables where that is safe, and copies leakproof conditions behind the others.
+/// Removes the fences of the `guarded` tables where that is safe.
 pub(super) fn lower_security_barriers(
     bound: &mut BoundPlan,
     ctes: &mut [Query],
@@ -44,8 +44,7 @@ pub(super) fn lower_security_barriers(
         {
             *rel = Rel::clone(input);
         }
-    })?;
-    each(&mut |rel| push_down_leakproof(rel, guarded))
+    })
 }
 
 /// The columns that the conditions of a statement read.
@@ -103,41 +102,4 @@ fn as_policy_fence<'r>(rel: &'r Rel, guarded: &BTreeSet<ColId>) -> Option<(BTree
 /// Whether the optimizer evaluates a condition on a table in its scan, before any join.
 fn runs_in_scan(policy: &Expr) -> bool {
     policy.is_repeatable() && !has_subquery(policy)
-}
-
-/// Copies the leakproof conditions of a filter or join behind the fences of the tables that they are about.
-fn push_down_leakproof(rel: &mut Rel, guarded: &BTreeSet<ColId>) {
-    let (predicate, inputs) = match rel {
-        Rel::Filter { input, predicate } => (predicate, vec![&mut **input]),
-        Rel::Join { left, right, on, kind: JoinKind::Inner, .. } => (on, vec![&mut **left, &mut **right]),
-        _ => return,
-    };
-    let made: BTreeSet<ColId> = inputs.iter().flat_map(|input| input.produced_columns()).collect();
-    let mut safe = conjuncts(predicate);
-    safe.retain(|conjunct| conjunct.is_leakproof() && !has_subquery(conjunct));
-    let mut open = inputs;
-    while let Some(rel) = open.pop() {
-        let own = as_policy_fence(rel, guarded).map(|(columns, _)| columns);
-        match (rel, own) {
-            (Rel::Limit { input, .. }, Some(own)) => {
-                let Rel::Filter { predicate: policy, .. } = &mut **input else { continue };
-                let is_about_table = |conjunct: &&&Expr| {
-                    let read = columns_of(conjunct);
-                    !read.is_disjoint(&own) && read.iter().all(|id| own.contains(id) || !made.contains(id))
-                };
-                let copies = safe.iter().filter(is_about_table).map(|conjunct| Expr::clone(conjunct));
-                *policy = Expr::and(std::iter::once(policy.clone()).chain(copies).collect());
-            }
-            (
-                Rel::Filter { input, .. }
-                | Rel::Extend { input, .. }
-                | Rel::Lock { input, .. }
-                | Rel::Sort { input, .. },
-                _,
-            ) => open.push(input),
-            (Rel::Join { left, right, kind: JoinKind::Inner, .. }, _) => open.extend([&mut **left, &mut **right]),
-            (Rel::Join { left, kind: JoinKind::Left, .. }, _) => open.push(left),
-            _ => {}
-        }
-    }
 }

@@ -52,7 +52,7 @@ pub(super) fn bare_column(expr: &Expr) -> Option<Col> {
 }
 
 /// The two columns of an edge that sets them equal.
-fn equal_columns(graph: &JoinGraph, at: usize) -> Option<[EquivalenceMember; 2]> {
+pub(super) fn equal_columns(graph: &JoinGraph, at: usize) -> Option<[EquivalenceMember; 2]> {
     let edge = &graph.edges[at];
     let (Expr::Compare { left, right, .. }, Some(sides)) = (&edge.condition, edge.sides) else { return None };
     let columns = [(single_leaf(sides.0)?, bare_column(left)?), (single_leaf(sides.1)?, bare_column(right)?)];

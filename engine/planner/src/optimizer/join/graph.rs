@@ -5,14 +5,15 @@
 
 use super::{derived, rejects_unmatched_rows, selectivity};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
+use crate::optimizer::order::can_stop_early;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
-use crate::optimizer::scan::access::{self, ScanOrder};
+use crate::optimizer::scan::access;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost::{self, Cost};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::{CompareOp, Expr, JoinKind, Node, NodeKind, SortKey};
+use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::error::Result;
 use quorate_types::meter;
 use std::collections::BTreeSet;
@@ -54,6 +55,8 @@ pub(super) struct JoinLeaf {
     pub own: Vec<Expr>,
     /// Set if it is a table whose rows can be looked up.
     pub table: Option<TableSource>,
+    /// Set if it is another relation whose rows can be looked up. It includes the conditions on it alone.
+    pub rel: Option<Rel>,
     /// The cheapest way to all its rows.
     pub plain: Option<LeafAccess>,
     /// The cheapest way to its first rows in the wanted order, if that is another one.
@@ -263,7 +266,10 @@ impl Planner {
         let rows = graph.rows() * cost::DEFAULT_FILTER_SELECTIVITY.powi(last.len().min(4) as i32);
         let fraction = self.expected_rows_read(want).map_or(1.0, |first| (first / rows).min(1.0));
         self.plan_ordered_access(&mut graph, want, fraction, limit)?;
-        let built = self.cheapest_join(&mut graph, want, fraction)?;
+        let built = match self.ordered_prefix(&graph, want) {
+            Some((prefix, ties)) => self.cheapest_join(&mut graph, &prefix, (fraction + ties).min(1.0))?,
+            None => self.cheapest_join(&mut graph, want, fraction)?,
+        };
         self.filter_with_requirements(built, last, want)
     }
 
@@ -301,6 +307,7 @@ impl Planner {
             columns: BTreeSet::new(),
             own: Vec::new(),
             table: None,
+            rel: None,
             plain: None,
             ordered: None,
             rows: 1.0,
@@ -329,7 +336,7 @@ impl Planner {
         }
     }
 
-    /// Plans the plain access of a leaf. Only a table can be planned twice, so any other leaf is asked for the order at once.
+    /// Plans the plain access of a leaf. Only a table has an ordered one too, so any other is asked for the order at once.
     fn plan_leaf_access(
         &mut self,
         graph: &mut JoinGraph,
@@ -338,15 +345,19 @@ impl Planner {
         want: &Requirements,
         limit: &Option<Expr>,
     ) -> Result<()> {
-        let leaf = &mut graph.leaves[at];
-        let mut below = Requirements::columns(&graph.needed & &leaf.columns);
-        if input.is_some() && self.can_provide_order(leaf, &want.order) {
+        let mut below = Requirements::columns(&graph.needed & &graph.leaves[at].columns);
+        if input.is_some() && self.can_provide_order(&graph.leaves[at], want) {
             (below.order, below.limit) = (want.order.clone(), limit.clone());
-            below.expected = want.expected.filter(|_| self.nearest_sort(&want.order).is_some());
+            below.expected = self.expected_leaf_rows(graph, at, want);
+            below.saving = want.saving;
         }
+        let leaf = &mut graph.leaves[at];
         let access = match (input, &leaf.table) {
             (Some(JoinInput::Built(built)), _) => self.make_leaf_access(|it| it.filter(*built, leaf.own.clone()))?,
-            (Some(JoinInput::Rel(rel)), _) => self.make_leaf_access(|it| it.build(rel, leaf.own.clone(), &below))?,
+            (Some(JoinInput::Rel(mut rel)), _) => {
+                leaf.rel = self.copy_for_lookups(&mut rel, &leaf.own)?;
+                self.make_leaf_access(|it| it.build(rel, leaf.own.clone(), &below))?
+            }
             (None, Some(source)) => {
                 self.make_leaf_access(|it| it.plan_table_scan(source.clone(), leaf.own.clone(), &below))?
             }
@@ -357,12 +368,45 @@ impl Planner {
         Ok(())
     }
 
-    /// Whether the order of a leaf can become that of the join.
-    fn can_provide_order(&self, leaf: &JoinLeaf, order: &ScanOrder) -> bool {
+    /// Whether the order of a leaf can become that of the join, or a prefix of it that lets the operators above stop early.
+    fn can_provide_order(&self, leaf: &JoinLeaf, want: &Requirements) -> bool {
+        let own_keys = self.leading_keys_over(&want.order, |id| leaf.columns.contains(&id));
         self.allows(OptimizerRule::OrderedJoin)
             && leaf.kind == JoinKind::Inner
-            && (order.iter().all(|(id, _)| leaf.columns.contains(id))
-                || self.can_provide_nearest_order(order, |id| leaf.columns.contains(&id)))
+            && (own_keys == want.order.len()
+                || own_keys > 0 && self.first_rows(want).is_some()
+                || self.can_provide_nearest_order(&want.order, |id| leaf.columns.contains(&id)))
+    }
+
+    /// The rows that are read of an ordered leaf that is no table. It is planned before the selectivity of the joins is known, so
+    /// it counts on an early stop only if the other leaves are likely to keep its rows.
+    fn expected_leaf_rows(&self, graph: &JoinGraph, at: usize, want: &Requirements) -> Option<f64> {
+        if self.nearest_sort(&want.order).is_some() {
+            return want.expected;
+        }
+        let others = || graph.leaves.iter().enumerate().filter(|(other, _)| *other != at).map(|(_, leaf)| leaf);
+        let may_drop = || others().filter(|leaf| leaf.kind != JoinKind::Left);
+        if want.order.is_empty() || may_drop().any(|leaf| leaf.table.is_none() || !leaf.own.is_empty()) {
+            return None;
+        }
+        self.first_rows_before_filter(want, may_drop().count())
+    }
+
+    /// If a leaf has only the first keys of the wanted order: that prefix, and the share of the rows that tie in it.
+    fn ordered_prefix(&self, graph: &JoinGraph, want: &Requirements) -> Option<(Requirements, f64)> {
+        if want.order.len() < 2 || !self.allows(OptimizerRule::IncrementalSort) {
+            return None;
+        }
+        let expected = Some(self.first_rows(want)?);
+        let leaf = graph.leaves.iter().find(|leaf| self.can_provide_order(leaf, want))?;
+        let built = &leaf.ordered.as_ref().or(leaf.plain.as_ref())?.built;
+        let common = access::common_prefix_length(&built.order, &want.order);
+        if common == 0 || common == want.order.len() {
+            return None;
+        }
+        let order = want.order[..common].to_vec();
+        let ties = 1.0 / self.distinct_order_values(&order).min(leaf.rows);
+        Some((Requirements { order, expected, ..Requirements::default() }, ties))
     }
 
     /// Plans the access of the leaf that can give the wanted order, of which a `fraction` is read.
@@ -376,19 +420,20 @@ impl Planner {
         if want.order.is_empty() && limit.is_none() {
             return Ok(());
         }
-        let Some(leaf) = graph.leaves.iter_mut().find(|leaf| self.can_provide_order(leaf, &want.order)) else {
+        let Some(leaf) = graph.leaves.iter_mut().find(|leaf| self.can_provide_order(leaf, want)) else {
             return Ok(());
         };
         let Some(source) = &leaf.table else { return Ok(()) };
         let expected = (fraction < 1.0).then(|| (fraction * leaf.rows).max(1.0));
+        let columns = graph.needed.clone();
         let below =
-            Requirements { order: want.order.clone(), limit, expected, ..Requirements::columns(graph.needed.clone()) };
+            Requirements { columns, limit, expected, skipped: 0.0, order: want.order.clone(), saving: want.saving };
         let access = self.make_leaf_access(|planner| {
             let built = planner.plan_table_scan(source.clone(), leaf.own.clone(), &below)?;
             let is_done = access::satisfies_order(&built.order, &below.order);
-            Ok(if is_done || fraction >= 1.0 { built } else { sort_if_possible(built, &below) })
+            if is_done || fraction >= 1.0 { Ok(built) } else { planner.sort_if_possible(built, &below) }
         })?;
-        leaf.ordered = Some(access).filter(|access| access::satisfies_order(&access.built.order, &want.order));
+        leaf.ordered = Some(access).filter(|access| can_stop_early(&access.built.order, want));
         Ok(())
     }
 
@@ -397,17 +442,4 @@ impl Planner {
         let runs = if self.outer.is_empty() { 1.0 } else { ASSUMED_SUBQUERY_RUNS };
         Ok(LeafAccess { cost: cost::node_cost(&built.node, runs), built, rules })
     }
-}
-
-/// The rows in the wanted order, if they have its columns.
-fn sort_if_possible(built: BuiltNode, want: &Requirements) -> BuiltNode {
-    let key = |(id, descending): &(ColId, bool)| {
-        let slot = built.layout.iter().position(|known| known == id)?;
-        let expr = Expr::column(slot, built.node.types[slot].clone());
-        Some(SortKey { expr, descending: *descending, nulls_first: *descending })
-    };
-    let Some(keys) = want.order.iter().map(key).collect::<Option<Vec<SortKey>>>() else { return built };
-    let (types, rows) = (built.node.types.clone(), built.node.rows);
-    let kind = NodeKind::Sort { input: Box::new(built.node), keys, limit: want.limit.clone() };
-    BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: want.order.clone() }
 }

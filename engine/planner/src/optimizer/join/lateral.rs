@@ -127,7 +127,8 @@ fn equality_columns(conjunct: &Expr) -> Option<BTreeSet<ColId>> {
     is_key.then_some(read)
 }
 
-fn is_movable(rel: &Rel) -> bool {
+/// Whether a relation may run more or less often than the text says, and at another place.
+pub(super) fn is_movable(rel: &Rel) -> bool {
     let mut movable = !rel.is_volatile();
     rel.walk(&mut |rel| {
         movable &= !matches!(rel, Rel::Table { lock: Some(_), .. } | Rel::WorkTable { .. } | Rel::OuterValues { .. });

@@ -7,6 +7,7 @@
 //!   derived.rs      conditions that follow from these: equalities, constants, the parts of an OR
 //!   selectivity.rs       the share of pairs that each condition leaves
 //!   pairs.rs        all pairs of connected sets of relations
+//!   parameterized.rs   a relation that is no table, planned for one row of the other side
 //!   search.rs       the cheapest tree over these pairs
 //!   operators.rs    that tree as lookups, hash joins and loops
 //! ```
@@ -18,18 +19,20 @@ mod graph;
 mod lateral;
 mod operators;
 mod pairs;
+mod parameterized;
 mod pull_up;
 mod search;
 mod selectivity;
 
 use super::build::{BuiltNode, Planner, Requirements};
+use super::order::can_stop_early;
 use super::rewrite::{conjuncts_of, rejects_null};
-use super::scan::access::{self, ScanOrder};
+use super::scan::access::ScanOrder;
 use super::subquery::memoize::ShareableSubquery;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
-use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
+use crate::plan::logical::{ColId, Query, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
 use graph::{JoinInput, WrittenJoinItem};
 use lateral::LateralJoin;
@@ -201,10 +204,11 @@ impl Planner {
         let free = right.free_columns();
         needed.extend(&free);
         let (order, expected) = (want.order.clone(), self.expected_rows_read(want));
-        let mut left =
-            self.build(left, down, &Requirements { order, expected, ..Requirements::columns(&needed - &right_set) })?;
+        let below =
+            Requirements { order, expected, saving: want.saving, ..Requirements::columns(&needed - &right_set) };
+        let mut left = self.build(left, down, &below)?;
         let depends = left.layout.iter().any(|id| free.contains(id));
-        let first = expected.filter(|_| access::satisfies_order(&left.order, &want.order));
+        let first = expected.filter(|_| can_stop_early(&left.order, want));
         let runs = first.map_or(left.node.rows, |first| first.min(left.node.rows));
         let copy = (depends && self.can_share_runs(&right, runs)).then(|| right.clone());
         if depends {
@@ -216,10 +220,7 @@ impl Planner {
         }
         let mut right = right?;
         if let Some(rel) = copy {
-            let columns = right.layout.iter().zip(&right.node.types).map(|(id, ty)| Col { id: *id, ty: ty.clone() });
-            let shareable =
-                ShareableSubquery { query: Query { rel, columns: columns.collect() }, runs, one_is_enough: false };
-            right.node = self.plan_shared_runs(shareable, right.node, &mut left, &[])?;
+            right = self.share_lateral_runs(rel, right, &mut left, runs)?;
         }
         let rows = match kind {
             JoinKind::Semi | JoinKind::Anti => left.node.rows * 0.5,
@@ -227,6 +228,19 @@ impl Planner {
         };
         let built = self.build_nested_loop_join(left, right, kind, on, rows.max(1.0), depends)?;
         self.filter(built, above)
+    }
+
+    /// The cheapest way to the rows of a lateral side for `runs` left rows. `per_row` is the plan of `rel` for one of them.
+    fn share_lateral_runs(
+        &mut self,
+        rel: Rel,
+        per_row: BuiltNode,
+        left: &mut BuiltNode,
+        runs: f64,
+    ) -> Result<BuiltNode> {
+        let shareable =
+            ShareableSubquery { query: Query { rel, columns: per_row.columns() }, runs, one_is_enough: false };
+        Ok(BuiltNode { node: self.plan_shared_runs(shareable, per_row.node, left, &[])?, ..per_row })
     }
 }
 

@@ -24,7 +24,7 @@ struct JoinRequirements<'a> {
 }
 
 /// The conditions of the join of two sets, and those that filter its rows afterwards.
-fn join_and_filter_conditions(graph: &JoinGraph, left: LeafSet, right: LeafSet) -> (Vec<Expr>, Vec<Expr>) {
+pub(super) fn join_and_filter_conditions(graph: &JoinGraph, left: LeafSet, right: LeafSet) -> (Vec<Expr>, Vec<Expr>) {
     let is_dependent = graph.dependent_leaf(left).or(graph.dependent_leaf(right)).is_some();
     let (mut on, mut after) = (Vec::new(), Vec::new());
     for (_, edge) in graph.edges_between(left, right) {
@@ -76,7 +76,11 @@ impl Planner {
         ))
         .filter(|searched| searched.serves_conjunct_from(leaf.own.len()))
         .map(|searched| (JoinMethod::Ranges, searched.path.whole + cost::RERUN_COST));
-        lookup.into_iter().chain(ranges).chain(searched).min_by(|one, other| one.1.total_cmp(&other.1))
+        // An OR in the join's condition may have an index for each alternative.
+        let want = Requirements::columns(graph.needed.clone());
+        let union = may_rerun.then(|| self.cheapest_index_union(source, &all, leaf.own.len()..all.len(), &want));
+        let union = union.flatten().map(|it| (JoinMethod::Ranges, it.cost + it.scans.len() as f64 * cost::RERUN_COST));
+        [lookup, ranges, searched, union].into_iter().flatten().min_by(|one, other| one.1.total_cmp(&other.1))
     }
 
     /// The path to the rows of a table for one row of the other side.
@@ -97,6 +101,7 @@ impl Planner {
     fn build_join_tree(&mut self, graph: &mut JoinGraph, shape: JoinTree) -> Result<BuiltNode> {
         let ((left_set, left), (right_set, right), method, rows) = match shape {
             JoinTree::Join { left, right, method, rows } => (left, right, method, rows),
+            JoinTree::Parameterized(_) => return Err(Error::internal("a leaf lacks the rows that it is planned for")),
             JoinTree::Leaf { place, is_ordered } => {
                 let leaf = &mut graph.leaves[place];
                 let access = leaf.ordered.take().filter(|_| is_ordered).or_else(|| leaf.plain.take());
@@ -128,6 +133,10 @@ impl Planner {
                     _ => self.build_nested_loop_join(left, right, kind, on, rows, false)?,
                 }
             }
+            JoinMethod::Parameterized(_) => match *right {
+                JoinTree::Parameterized(leaf) => self.build_parameterized_join(left, *leaf, kind, rows)?,
+                _ => return Err(Error::internal("a leaf is not planned for the left rows")),
+            },
             JoinMethod::Lookup | JoinMethod::Ranges => {
                 let leaf = single_leaf(right_set).map(|place| &graph.leaves[place]);
                 let table = leaf.and_then(|leaf| Some((leaf.table.clone()?, leaf.own.clone())));

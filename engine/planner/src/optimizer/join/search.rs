@@ -3,8 +3,9 @@
 //! Each set of leaves keeps two trees: the one that is cheapest to its last row, and the one that gives the wanted order and
 //! is cheapest for the fraction of rows that is read. Every method keeps the order of its left input.
 
-use super::graph::{JoinGraph, JoinLeaf, LeafAccess, LeafSet, leaf_indexes, single_leaf};
-use super::pairs::{connected_pairs, neighbours};
+use super::graph::{JoinGraph, JoinLeaf, LeafAccess, LeafSet, single_leaf};
+use super::pairs::{adjacency, connected_pairs, neighbours};
+use super::parameterized::ParameterizedLeaf;
 use crate::optimizer::build::{Planner, Requirements};
 use crate::optimizer::scan::access;
 use crate::plan::choices::OptimizerRule;
@@ -28,11 +29,16 @@ pub(super) enum JoinMethod {
     Lookup,
     /// The right side is a table that is scanned between bounds for each left row.
     Ranges,
+    /// The right side is another relation, which runs for each left row. The number is that of its plan in the search.
+    Parameterized(usize),
 }
+
+type PricedMethod = (JoinMethod, Cost);
 
 /// A tree of joins.
 pub(super) enum JoinTree {
     Leaf { place: usize, is_ordered: bool },
+    Parameterized(Box<ParameterizedLeaf>),
     Join { left: (LeafSet, Box<JoinTree>), right: (LeafSet, Box<JoinTree>), method: JoinMethod, rows: f64 },
 }
 
@@ -51,23 +57,25 @@ struct JoinMemoEntry {
 }
 
 struct JoinOrderSearch<'a> {
-    planner: &'a Planner,
+    planner: &'a mut Planner,
     graph: &'a JoinGraph,
     fraction: f64,
     /// These maps are never iterated.
     entries: HashMap<LeafSet, JoinMemoEntry>,
     /// The best use of an index of a leaf, by a hash of the available edges, with its cost for one left row.
     indexed: HashMap<(usize, u64), Option<(JoinMethod, f64)>>,
+    /// The plans of [`JoinMethod::Parameterized`], until the chosen tree takes them.
+    parameterized: Vec<Option<ParameterizedLeaf>>,
 }
 
 /// The cheapest tree, if a `fraction` of the rows is read in the wanted order.
 pub(super) fn cheapest_join_tree(
-    planner: &Planner,
+    planner: &mut Planner,
     graph: &JoinGraph,
     want: &Requirements,
     fraction: f64,
 ) -> Result<JoinTree> {
-    let mut search = JoinOrderSearch { planner, graph, fraction, entries: HashMap::new(), indexed: HashMap::new() };
+    let mut entries = HashMap::new();
     for (at, leaf) in graph.leaves.iter().enumerate() {
         let step = |access: &LeafAccess| JoinChoice { cost: access.cost, join: None };
         let is_ordered = |access: &&LeafAccess| access::satisfies_order(&access.built.order, &want.order);
@@ -76,20 +84,22 @@ pub(super) fn cheapest_join_tree(
         let streaming = streaming.filter(|_| is_wanted && (leaf.kind == JoinKind::Inner || want.order.is_empty()));
         let entry =
             JoinMemoEntry { rows: leaf.rows, cheapest: leaf.plain.as_ref().map(step), streaming: streaming.map(step) };
-        search.entries.insert(1 << at, entry);
+        entries.insert(1 << at, entry);
     }
+    let mut search =
+        JoinOrderSearch { planner, graph, fraction, entries, indexed: HashMap::new(), parameterized: Vec::new() };
     let all = (0..graph.leaves.len()).fold(0, |set: LeafSet, at| set | (1 << at));
-    if planner.allows(OptimizerRule::JoinOrder) {
+    if search.planner.allows(OptimizerRule::JoinOrder) {
         let adjacent = adjacency(graph);
         for (left, right) in connected_pairs(&adjacent).unwrap_or_default() {
             meter::spend(1 + graph.edges.len())?;
-            search.try_both_directions(left, right);
+            search.try_both_directions(left, right)?;
         }
         if !search.entries.contains_key(&all) {
             search.search_greedily(&adjacent)?;
         }
     } else {
-        (1..graph.leaves.len()).for_each(|at| search.try_join((1 << at) - 1, 1 << at));
+        (1..graph.leaves.len()).try_for_each(|at| search.try_join((1 << at) - 1, 1 << at))?;
     }
     let missing = || Error::internal("no order of joins is valid");
     let Some(JoinMemoEntry { rows, cheapest: Some(cheapest), streaming }) = search.entries.get(&all).copied() else {
@@ -97,35 +107,10 @@ pub(super) fn cheapest_join_tree(
     };
     let whole = match want.order.is_empty() {
         true => cheapest.cost.of_fraction(fraction),
-        false => cheapest.cost.all + cost::sort_cost(rows, planner.expected_rows_read(want)),
+        false => cheapest.cost.all + cost::sort_cost(rows, search.planner.expected_rows_read(want)),
     };
     let streams = streaming.is_some_and(|step| step.cost.of_fraction(fraction) <= whole);
     search.extract_join_tree(all, streams).ok_or_else(missing)
-}
-
-/// The neighbours of each leaf. Parts of the graph that no condition connects are connected by their smallest leaves.
-fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
-    let mut adjacent = vec![0; graph.leaves.len()];
-    let connect = |adjacent: &mut [LeafSet], set: LeafSet| {
-        leaf_indexes(set).for_each(|leaf| adjacent[leaf] |= set & !(1 << leaf))
-    };
-    graph.edges.iter().for_each(|edge| connect(&mut adjacent, edge.leaves));
-    graph.leaves.iter().enumerate().for_each(|(at, leaf)| connect(&mut adjacent, leaf.needs | (1 << at)));
-    let (mut seen, mut smallest): (LeafSet, LeafSet) = (0, 0);
-    for first in 0..graph.leaves.len() {
-        if seen & (1 << first) != 0 {
-            continue;
-        }
-        let mut part: LeafSet = 1 << first;
-        while neighbours(&adjacent, part) & !part != 0 {
-            part |= neighbours(&adjacent, part);
-        }
-        let inner = leaf_indexes(part).filter(|leaf| graph.leaves[*leaf].kind == JoinKind::Inner);
-        let least = inner.min_by(|one, other| graph.leaves[*one].rows.total_cmp(&graph.leaves[*other].rows));
-        (seen, smallest) = (seen | part, smallest | (1 << least.unwrap_or(first)));
-    }
-    connect(&mut adjacent, smallest);
-    adjacent
 }
 
 impl JoinOrderSearch<'_> {
@@ -149,7 +134,7 @@ impl JoinOrderSearch<'_> {
             for right in sets[at + 1..].iter().filter(|right| near & **right != 0) {
                 meter::spend(1 + self.graph.edges.len() / 8)?;
                 if !self.entries.contains_key(&(left | right)) {
-                    self.try_both_directions(*left, *right);
+                    self.try_both_directions(*left, *right)?;
                 }
                 let Some(JoinMemoEntry { rows, cheapest: Some(step), streaming }) = self.entries.get(&(left | right))
                 else {
@@ -167,39 +152,39 @@ impl JoinOrderSearch<'_> {
         Ok(best.map(|(_, pair)| pair))
     }
 
-    fn try_both_directions(&mut self, one: LeafSet, other: LeafSet) {
-        self.try_join(one, other);
-        self.try_join(other, one);
+    fn try_both_directions(&mut self, one: LeafSet, other: LeafSet) -> Result<()> {
+        self.try_join(one, other)?;
+        self.try_join(other, one)
     }
 
     /// Keeps the join of two sets in this direction, if it is valid and cheaper than those known.
-    fn try_join(&mut self, left: LeafSet, right: LeafSet) {
+    fn try_join(&mut self, left: LeafSet, right: LeafSet) -> Result<()> {
         let graph = self.graph;
-        let (Some(&outer), Some(&inner)) = (self.entries.get(&left), self.entries.get(&right)) else { return };
+        let (Some(&outer), Some(&inner)) = (self.entries.get(&left), self.entries.get(&right)) else { return Ok(()) };
         let is_met =
             |leaf: &JoinLeaf, other: LeafSet| leaf.needs & !other == 0 && graph.dependent_leaf(other).is_none();
         if graph.dependent_leaf(right).is_some_and(|leaf| !is_met(leaf, left)) {
-            return;
+            return Ok(());
         }
         // The distinct keys of a semi join may lead. So may the right side of a LEFT join, with the other side hashed.
         let (mut left_rows, mut extra, mut only_hashes) = (outer.rows.max(1.0), 0.0, false);
         match graph.dependent_leaf(left) {
             None => {}
-            Some(leaf) if !is_met(leaf, right) => return,
+            Some(leaf) if !is_met(leaf, right) => return Ok(()),
             Some(JoinLeaf { keys: Some((_, distinct)), .. }) if self.planner.allows(OptimizerRule::UniqueKeys) => {
                 (left_rows, extra) = (*distinct, left_rows * cost::HASH_BUILD_COST);
             }
             Some(leaf) if leaf.kind == JoinKind::Left && self.may_lead_outer(leaf) => only_hashes = true,
-            Some(_) => return,
+            Some(_) => return Ok(()),
         }
         let known = self.entries.get(&(left | right)).copied();
         let mut entry = known.unwrap_or_else(|| {
             let rows = graph.joined_rows((left, outer.rows), (right, inner.rows));
             JoinMemoEntry { rows, cheapest: None, streaming: None }
         });
-        let (whole, indexed) = self.candidate_methods((left, outer), (right, inner), left_rows, entry.rows);
+        let (whole, indexed) = self.candidate_methods((left, outer), (right, inner), left_rows, entry.rows)?;
         if only_hashes && whole.0 != JoinMethod::Hash {
-            return;
+            return Ok(());
         }
         for (method, work) in [Some(whole), indexed.filter(|_| !only_hashes)].into_iter().flatten() {
             let after = |input: JoinChoice| {
@@ -215,6 +200,7 @@ impl JoinOrderSearch<'_> {
             keep_cheaper(&mut entry.streaming, streaming, self.fraction);
         }
         self.entries.insert(left | right, entry);
+        Ok(())
     }
 
     /// Whether the right side of an outer join may lead. That changes the order of the rows, so it needs the support of
@@ -230,7 +216,7 @@ impl JoinOrderSearch<'_> {
         (right, inner): (LeafSet, JoinMemoEntry),
         rows: f64,
         joined: f64,
-    ) -> ((JoinMethod, Cost), Option<(JoinMethod, Cost)>) {
+    ) -> Result<(PricedMethod, Option<PricedMethod>)> {
         let graph = self.graph;
         let is_dependent = graph.dependent_leaf(left).or(graph.dependent_leaf(right)).is_some();
         let (mut has_keys, mut has_integers, mut edges) = (false, false, 0_u64);
@@ -275,13 +261,14 @@ impl JoinOrderSearch<'_> {
                     .add_streaming_work(rows * right_rows * cost::NESTED_LOOP_PAIR_COST),
             )
         };
-        let indexed = single_leaf(right).filter(|_| edges != 0).and_then(|at| {
-            let planner = self.planner;
-            *self
-                .indexed
-                .entry((at, edges))
-                .or_insert_with(|| meter::with_temporary_memory(|| planner.best_index_join_method(graph, left, at)))
-        });
+        let indexed = match single_leaf(right) {
+            Some(at) if edges != 0 => {
+                // Another relation than a table is planned again only if its runs have a chance, if need be under a limit.
+                let may_win = rows * self.fraction * cost::RERUN_COST < whole.1.all;
+                self.lookup_method(left, (at, edges), may_win)?
+            }
+            _ => None,
+        };
         // Without statistics, the rows of a span that the keys of a shorter side find are unknown, but they are at most
         // all of them.
         let is_narrowed = |each: f64| {
@@ -289,7 +276,25 @@ impl JoinOrderSearch<'_> {
             each < read && rows <= right_rows && scan_of(graph, right).is_some_and(is_span)
         };
         let all = |each: f64| if is_narrowed(each) { read.min(rows * each) } else { rows * each };
-        (whole, indexed.map(|(method, each)| (method, Cost::default().add_streaming_work(all(each)))))
+        Ok((whole, indexed.map(|(method, each)| (method, Cost::default().add_streaming_work(all(each))))))
+    }
+
+    /// The cheapest way to the rows of a leaf for one row of `left`, with its cost. `key` is that of [`Self::indexed`].
+    fn lookup_method(&mut self, left: LeafSet, key: (usize, u64), may_plan: bool) -> Result<Option<(JoinMethod, f64)>> {
+        if let Some(known) = self.indexed.get(&key) {
+            return Ok(*known);
+        }
+        let (place, _) = key;
+        let method = match self.graph.leaves[place].table {
+            Some(_) => meter::with_temporary_memory(|| self.planner.best_index_join_method(self.graph, left, place)),
+            None if may_plan => self.planner.plan_parameterized_leaf(self.graph, left, place)?.map(|(leaf, each)| {
+                self.parameterized.push(Some(leaf));
+                (JoinMethod::Parameterized(self.parameterized.len() - 1), each)
+            }),
+            None => return Ok(None),
+        };
+        self.indexed.insert(key, method);
+        Ok(method)
     }
 
     /// The share of the right side's rows that have a partner among `rows` left ones.
@@ -298,16 +303,18 @@ impl JoinOrderSearch<'_> {
         rows * keys.map(|(_, edge)| edge.share).fold(1.0, f64::min)
     }
 
-    fn extract_join_tree(&self, set: LeafSet, streams: bool) -> Option<JoinTree> {
-        let entry = self.entries.get(&set)?;
+    fn extract_join_tree(&mut self, set: LeafSet, streams: bool) -> Option<JoinTree> {
+        let entry = *self.entries.get(&set)?;
         let step = if streams { entry.streaming } else { entry.cheapest }?;
         let Some((left, right, method)) = step.join else {
             return Some(JoinTree::Leaf { place: single_leaf(set)?, is_ordered: streams });
         };
-        let (left, right) = (
-            (left, Box::new(self.extract_join_tree(left, streams)?)),
-            (right, Box::new(self.extract_join_tree(right, false)?)),
-        );
+        let left = (left, Box::new(self.extract_join_tree(left, streams)?));
+        let inner = match method {
+            JoinMethod::Parameterized(number) => JoinTree::Parameterized(Box::new(self.parameterized[number].take()?)),
+            _ => self.extract_join_tree(right, false)?,
+        };
+        let right = (right, Box::new(inner));
         Some(JoinTree::Join { left, right, method, rows: entry.rows.max(1.0) })
     }
 }

@@ -3,20 +3,22 @@
 //! A condition serves an index if it compares a key column with something that is known before the scan starts:
 //! constants, parameters, outer columns, and for a lookup join the columns of the other side. Equalities fix the first
 //! key columns, lists of values (IN, OR of equalities, `= ANY (array)`) multiply the spans, and a range bounds the next
-//! column, as does the constant beginning of a LIKE pattern. Conditions that serve exactly are used up; all others stay as a
+//! column, as does the constant beginning of a pattern. Conditions that serve exactly are used up; all others stay as a
 //! filter. An OR of such conditions, and a comparison of rows, give spans for each alternative (`keyset`).
 
 use super::computed::{TableExpressionIndexes, UsableIndex};
 use super::keyset::Disjuncts;
-use super::order::provided_order;
+use super::order::{provided_order, tie_group_share};
 use crate::catalog::{Index, IndexId, Table};
+use crate::optimizer::build::ScanSaving;
 use crate::optimizer::estimate::{Estimator, TableProfile};
 use crate::plan::analysis::implication::cast_preserves_values;
+use crate::plan::analysis::pattern::Pattern;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::{CompareOp, Expr, IndexSpan, SpanBound, cost};
-use quorate_types::{Type, Value};
+use quorate_types::{Type, Value, meter};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
@@ -25,6 +27,9 @@ pub(in crate::optimizer) const MAX_SPANS: usize = 1_000;
 
 /// Spans with fewer rows are not worth a look at the sample.
 const MIN_ROWS_FOR_SAMPLING: f64 = 2_000.0;
+
+/// The factor on the rows that a filtered scan reads for its first ones: those that pass may all be at the far end.
+const FILTERED_EARLY_STOP_RISK: f64 = 2.0;
 
 /// A required or provided order: column and whether it is descending.
 pub(in crate::optimizer) type ScanOrder = Vec<(ColId, bool)>;
@@ -78,6 +83,7 @@ pub(in crate::optimizer) struct ScanRequirements<'a> {
     pub(in crate::optimizer) order: &'a ScanOrder,
     /// The number of rows wanted under a LIMIT.
     pub(in crate::optimizer) first: Option<f64>,
+    pub(in crate::optimizer) saving: ScanSaving,
     /// Only equalities count (lookup joins).
     pub(in crate::optimizer) equal_only: bool,
     /// How many of the first rows OFFSET drops.
@@ -185,12 +191,11 @@ fn as_indexable_condition(wish: &ScanRequirements<'_>, conjunct: &Expr) -> Optio
             let place = key_column(wish, left)?;
             is_known_before_scan(wish, array).then(|| (place, array_as_indexable(array)))
         }
-        Expr::Like { input, pattern, escape: None, case_insensitive: false, negated: false }
-            if cast_preserves_values(input.ty(), &Type::Text) =>
-        {
-            let (place, pattern) = (key_column(wish, input)?, wish.computed.known_value(pattern)?);
-            let prefix = pattern.as_str()?.split(['%', '_', '\\']).next().filter(|prefix| !prefix.is_empty())?;
-            Some((place, IndexableCondition::Prefix(prefix.to_owned())))
+        Expr::Like { .. } | Expr::Regex { .. } | Expr::Call { .. } => {
+            let (input, pattern) = Pattern::of(conjunct)?;
+            let place = cast_preserves_values(input.ty(), &Type::Text).then(|| key_column(wish, input))??;
+            let prefix = pattern.prefix(&|operand| wish.computed.computed_value(operand, wish.estimator))?;
+            Some((place, IndexableCondition::Prefix(prefix.text)))
         }
         // Often most rows are NULL, so this needs statistics. A row of NULLs is NULL too, but has another key.
         Expr::IsNull { input, negated: false }
@@ -278,24 +283,36 @@ fn keyset_path(
     alternatives: &Disjuncts,
 ) -> Option<AccessPath> {
     let usable = UsableIndex { places: usable.places.clone(), implied: Vec::new(), share: usable.share };
+    // The terms of each alternative in turn take the first places, and so go before the other conditions.
+    let width = alternatives.terms.iter().map(Vec::len).max()?;
+    let mut conjuncts = [&vec![Expr::bool(true); width], wish.conjuncts].concat();
+    let mut served = Vec::from_iter(conjuncts.iter().map(|conjunct| as_indexable_condition(wish, conjunct)));
     let mut all: Option<ConstrainedSpans> = None;
     for terms in &alternatives.terms {
-        let conjuncts = [terms.as_slice(), wish.conjuncts].concat();
-        let served: Vec<Option<(usize, IndexableCondition)>> =
-            conjuncts.iter().map(|conjunct| as_indexable_condition(wish, conjunct)).collect();
+        meter::spend_or_unwind(conjuncts.len());
+        for at in 0..width {
+            conjuncts[at] = terms.get(at).cloned().unwrap_or_else(|| Expr::bool(true));
+            served[at] = as_indexable_condition(wish, &conjuncts[at]);
+        }
         let mut own = build_index_spans(&ScanRequirements { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
-        let served_terms = own.used.iter().filter(|at| **at < terms.len()).count();
-        if served_terms == 0 {
+        let served_terms = own.used.iter().filter(|at| **at < width).count();
+        if served_terms == 0 && own.prefix.is_none_or(|at| at >= width) {
             return None;
         }
-        own.used = own.used.iter().filter_map(|at| at.checked_sub(terms.len())).collect();
-        own.used.extend(alternatives.implied.iter().filter(|_| served_terms == terms.len()));
-        all = Some(match all {
+        own.used = own.used.iter().filter_map(|at| at.checked_sub(width)).collect();
+        if served_terms == terms.len() {
+            own.used.extend(&alternatives.implied);
+        }
+        let both = match all {
             Some(all) => all.union_with(own),
             None => own,
-        });
+        };
+        if both.spans.len() > MAX_SPANS {
+            return None;
+        }
+        all = Some(both);
     }
-    let all = all.filter(|all| all.spans.len() <= MAX_SPANS)?;
+    let all = all?;
     let rows = all.rows.min(wish.profile.rows);
     Some(AccessPath { is_keyset: true, ..finish(wish, index, &usable, ConstrainedSpans { rows, ..all }) })
 }
@@ -350,12 +367,14 @@ fn build_index_spans(
         }
         equal += 1;
     }
-    let (mut bounds, is_blurred) =
-        (0, |place: &usize| wish.computed.has_lossy_key_encoding(wish.columns, index, *place));
+    let is_blurred = |place: &usize| wish.computed.has_lossy_key_encoding(wish.columns, index, *place);
+    let mut bounds = 0;
+    let mut prefix = None;
     if !wish.equal_only
         && let Some((key, place)) = index.columns.get(equal).zip(places.get(equal).filter(|it| !is_blurred(it)))
     {
-        bounds = add_span_bounds(served, wish.computed.ordered_value_position(key, *place), &mut spans, &mut used);
+        (bounds, prefix) =
+            add_span_bounds(served, wish.computed.ordered_value_position(key, *place), &mut spans, &mut used);
     }
     let implied: Vec<usize> = usable.implied.iter().copied().filter(|at| !used.contains(at)).collect();
     let seeks = spans.len() as f64 * elements.unwrap_or(1.0);
@@ -365,9 +384,6 @@ fn build_index_spans(
         None if wish.equal_only => cost::lookup_rows(all, index, equal) * usable.share,
         None => cost::list_rows((cost::index_rows(all, index, equal, bounds) * usable.share).max(1.0), seeks),
         Some(_) => {
-            let prefix = served.iter().position(|serves| {
-                matches!(serves, Some((place, IndexableCondition::Prefix(_))) if bounds > 0 && places.get(equal) == Some(place))
-            });
             let conjuncts = used.iter().chain(&implied).chain(&prefix).map(|at| &wish.conjuncts[*at]);
             let share = wish.estimator.selectivity(conjuncts, wish.local)
                 * key_correlation_factor(wish, index, &places[..equal]);
@@ -376,7 +392,7 @@ fn build_index_spans(
     };
     used.retain(|at| !served[*at].as_ref().is_some_and(|(place, _)| places.contains(place) && is_blurred(place)));
     used.extend(implied);
-    ConstrainedSpans { spans, used, equal, fixed, rows, seeks }
+    ConstrainedSpans { spans, used, prefix, equal, fixed, rows, seeks }
 }
 
 /// How many times more rows have one value of some key columns than if these were independent.
@@ -390,6 +406,8 @@ fn key_correlation_factor(wish: &ScanRequirements<'_>, index: &Index, places: &[
 struct ConstrainedSpans {
     spans: Vec<IndexSpan>,
     used: Vec<usize>,
+    /// The index of the condition whose pattern bounds the spans.
+    prefix: Option<usize>,
     /// The number of key columns that every span fixes.
     equal: usize,
     /// The number of leading key columns that have the same value in all spans.
@@ -414,7 +432,7 @@ impl ConstrainedSpans {
 
 fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, parts: ConstrainedSpans) -> AccessPath {
     let places = usable.places.as_slice();
-    let ConstrainedSpans { spans, used, equal, fixed, rows, seeks } = parts;
+    let ConstrainedSpans { spans, used, prefix: _, equal, fixed, rows, seeks } = parts;
     let is_primary = index.id == wish.table.primary.id;
     let needed = needed_columns(wish, &used);
     let held = [places, &wish.table.key_positions(&wish.table.primary), &wish.table.included_positions(index)].concat();
@@ -422,7 +440,7 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     let decodes = index.is_decodable() && decodes_exactly(wish, &needed, &held);
     let fetch = !(is_primary || decodes && wish.columns.iter().enumerate().all(covers));
     let is_point = index.is_always_unique() && fixed == places.len() && spans.len() == 1 && !has_nulls(&spans);
-    let (order, reverse) = provided_order(wish, index, places, fixed);
+    let provided = provided_order(wish, index, places, fixed);
     let unused = wish.conjuncts.iter().enumerate().filter(|(at, _)| !used.contains(at)).map(|(_, conjunct)| conjunct);
     let unused: Vec<&Expr> = unused.collect();
     let filtered =
@@ -433,6 +451,22 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     let each = if is_primary { prices.row } else { prices.entry } + if fetch { prices.key } else { 0.0 };
     let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
     let whole = seeks + rows * (each + filters * cost::CONDITION_COST);
+    let first = if wish.saving == ScanSaving::SkipScan && filters > 0.0 { None } else { wish.first };
+    // With a prefix of the order, the scan ends after the ties of the last wanted row.
+    let is_prefix = (1..wish.order.len()).contains(&common_prefix_length(&provided.order, wish.order));
+    let takes_prefix = wish.saving == ScanSaving::OrderPrefix && !wish.rules_off.has(OptimizerRule::IncrementalSort);
+    let prefix_share = match first {
+        Some(first) if is_prefix && takes_prefix => {
+            let risk = if filters > 0.0 { FILTERED_EARLY_STOP_RISK } else { 1.0 };
+            risk * (first / passing + tie_group_share(wish, (index, usable), fixed, &provided, rows))
+        }
+        _ => 1.0,
+    };
+    let stops_after_ties = prefix_share < cost::MAX_EARLY_STOP_SHARE;
+    // A prefix that saves too little is not announced, so the operators above read all rows in columns.
+    let is_useless = is_prefix && !stops_after_ties;
+    let reverse = provided.reverse && !is_useless;
+    let order = if is_useless { ScanOrder::new() } else { provided.order };
     let is_keyset = false;
     let mut path = AccessPath {
         index: index.id,
@@ -451,14 +485,17 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     if wish.keeps_keys && is_measured {
         path.whole += prices.read_set_surcharge(rows, path.is_full_scan());
     }
-    path.cost = match (satisfies_order(&path.order, wish.order), wish.first) {
-        // The scan ends with the last wanted row. The rows that pass a filter may all be at the far end.
+    path.cost = match (satisfies_order(&path.order, wish.order), first) {
+        // The scan ends with the last wanted row.
         (true, Some(first)) => {
-            let risk = if is_measured && filters > 0.0 { 2.0 } else { 1.0 };
+            let risk = if is_measured && filters > 0.0 { FILTERED_EARLY_STOP_RISK } else { 1.0 };
             let unfetched = if fetch && filters == 0.0 { wish.skipped.min(rows) * prices.key } else { 0.0 };
             prices.seek + (path.whole - prices.seek) * (risk * first / passing).min(1.0) - unfetched
         }
         (true, None) => path.whole,
+        (false, first) if stops_after_ties => {
+            prices.seek + (path.whole - prices.seek) * prefix_share + cost::sort_cost(passing * prefix_share, first)
+        }
         (false, first) => path.whole + cost::sort_cost(if is_measured { passing } else { rows }, first),
     };
     // Of equal costs, the primary index and the one with more fixed columns win.
@@ -536,13 +573,14 @@ fn find_any(served: &[Option<(usize, IndexableCondition)>], place: usize) -> Opt
     })
 }
 
-/// Bounds of the column at position `place`: the first lower and the first upper one.
+/// Bounds of the column at position `place`: the first lower and the first upper one, or else those of a
+/// pattern. Returns their number, and the index of the pattern's condition.
 fn add_span_bounds(
     served: &[Option<(usize, IndexableCondition)>],
     place: usize,
     spans: &mut [IndexSpan],
     used: &mut Vec<usize>,
-) -> usize {
+) -> (usize, Option<usize>) {
     let (mut lower, mut upper) = (SpanBound::Unbounded, SpanBound::Unbounded);
     for (at, serves) in served.iter().enumerate() {
         let Some((column, IndexableCondition::Compare(op, value))) = serves else { continue };
@@ -560,11 +598,12 @@ fn add_span_bounds(
         };
         used.push(at);
     }
-    let prefix = served.iter().flatten().find_map(|(column, serves)| match serves {
-        IndexableCondition::Prefix(prefix) if *column == place => Some(prefix),
+    let is_unbounded = lower.value().or(upper.value()).is_none();
+    let pattern = served.iter().enumerate().find_map(|(at, serves)| match serves {
+        Some((column, IndexableCondition::Prefix(prefix))) if *column == place && is_unbounded => Some((at, prefix)),
         _ => None,
     });
-    if let (Some(prefix), None, None) = (prefix, lower.value(), upper.value()) {
+    if let Some((_, prefix)) = pattern {
         let text = |text: &str| Expr::literal(Value::text(text), Type::Text);
         lower = SpanBound::Inclusive(text(prefix));
         upper = prefix_upper_bound(prefix).map_or(SpanBound::Unbounded, |end| SpanBound::Exclusive(text(&end)));
@@ -574,13 +613,18 @@ fn add_span_bounds(
         span.lower = lower.clone();
         span.upper = upper.clone();
     }
-    bounds
+    (bounds, pattern.map(|(at, _)| at))
 }
 
 /// A text above all that begin with `prefix`, and close to them.
 fn prefix_upper_bound(prefix: &str) -> Option<String> {
     let next = |(at, char): (usize, char)| Some(format!("{}{}", &prefix[..at], (char..=char::MAX).nth(1)?));
     prefix.char_indices().rev().find_map(next)
+}
+
+/// The number of leading keys that two orders share.
+pub(in crate::optimizer) fn common_prefix_length(provided: &ScanOrder, wanted: &ScanOrder) -> usize {
+    provided.iter().zip(wanted).take_while(|(provided, wanted)| provided == wanted).count()
 }
 
 /// Whether rows in the order `provided` are in the order `wanted`.

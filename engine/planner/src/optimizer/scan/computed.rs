@@ -14,13 +14,19 @@ use super::TableSource;
 use super::access::ScanOrder;
 use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::optimizer::build::Planner;
+use crate::optimizer::estimate::Estimator;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::analysis::implication::{ConstantOrigin, implies, normalize_condition, normalize_value};
+use crate::plan::analysis::pattern::Pattern;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{BoundIndex, Expr, LockSpec, OnConflict, ParameterizedConflictTarget, SortKey};
 use quorate_types::error::Result;
+use quorate_types::stack::recurse_metered;
 use quorate_types::{Collation, Value};
 use std::sync::Arc;
+
+/// Sort keys beyond which no more are derived for the branches of a union. Each table of the statement gets a copy of all.
+const MAX_DERIVED_ORDER_KEYS: usize = 256;
 
 /// The planner's knowledge of such indexes, for a whole statement.
 #[derive(Default)]
@@ -44,6 +50,11 @@ impl ExpressionIndexes {
         one == other && one.is_repeatable()
     }
 
+    /// The expression that the id of an order stands for, and whether its NULLs are at the other end; `None` for a column.
+    pub(in crate::optimizer) fn order_expr(&self, id: ColId) -> Option<(&Expr, bool)> {
+        self.orders.iter().find(|key| key.id == id).map(|key| (&key.written, key.nulls_flipped))
+    }
+
     /// Decides a target of ON CONFLICT that depends on parameters. A plan without values has no arbiter, and does not run.
     pub(in crate::optimizer) fn choose_arbiters(&mut self, clause: &mut OnConflict) -> Result<()> {
         let Some(open) = clause.open.take() else { return Ok(()) };
@@ -60,7 +71,10 @@ impl ExpressionIndexes {
 /// A sort key that is no column in its usual order.
 #[derive(Clone)]
 struct ExpressionOrderKey {
+    /// The key in comparable form.
     expr: Expr,
+    /// The key in a form that can be evaluated.
+    written: Expr,
     nulls_flipped: bool,
     id: ColId,
 }
@@ -127,8 +141,8 @@ impl Planner {
         TableSource { table, columns, alias, lock, computed, profile }
     }
 
-    /// The order of these keys over the rows of `input`, as a scan would provide it.
-    pub(in crate::optimizer) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> Option<ScanOrder> {
+    /// The order of these keys over the rows of `input`, up to the first key that no scan could provide.
+    pub(in crate::optimizer) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> ScanOrder {
         let defined: &[(Col, Expr)] = if let Rel::Extend { columns, .. } = input { columns } else { &[] };
         let has_keys = self.indexes.bound.iter().any(|index| !index.keys.is_empty())
             || keys.iter().map(|key| &key.expr).chain(defined.iter().map(|(_, expr)| expr)).any(Expr::is_sort_key);
@@ -140,21 +154,30 @@ impl Planner {
             let id = match definition.map_or(&key.expr, |(_, expr)| expr) {
                 Expr::Column { slot, .. } if !nulls_flipped => *slot,
                 expr if matches!(expr, Expr::Column { .. }) || has_keys && can_be_index_key(expr) => {
-                    self.order_id(normalize_value(expr, ConstantOrigin::Given(&[])), nulls_flipped)
+                    self.order_id(expr, nulls_flipped)
                 }
-                _ => return None,
+                _ => break,
             };
             order.push((id, key.descending));
         }
-        Some(order)
+        order
     }
 
-    fn order_id(&mut self, expr: Expr, nulls_flipped: bool) -> ColId {
+    /// The id for the key of an order that has moved below copies of its columns.
+    pub(in crate::optimizer) fn derived_order_id(&mut self, written: &Expr, nulls_flipped: bool) -> ColId {
+        match self.indexes.orders.len() < MAX_DERIVED_ORDER_KEYS {
+            true => self.order_id(written, nulls_flipped),
+            false => self.new_col(),
+        }
+    }
+
+    fn order_id(&mut self, written: &Expr, nulls_flipped: bool) -> ColId {
+        let expr = normalize_value(written, ConstantOrigin::Given(&[]));
         if let Some(id) = find_order(&self.indexes.orders, &expr, nulls_flipped) {
             return id;
         }
         let id = self.new_col();
-        self.indexes.orders.push(ExpressionOrderKey { expr, nulls_flipped, id });
+        self.indexes.orders.push(ExpressionOrderKey { expr, written: written.clone(), nulls_flipped, id });
         id
     }
 }
@@ -170,6 +193,14 @@ fn find_order(orders: &[ExpressionOrderKey], expr: &Expr, nulls_flipped: bool) -
 
 fn has_parameter(expr: &Expr) -> bool {
     expr.any(&mut |part| matches!(part, Expr::Parameter { .. }))
+}
+
+/// Whether a test holds for a condition, or for one of the terms of its ANDs and ORs.
+fn any_term(condition: &Expr, test: &dyn Fn(&Expr) -> bool) -> bool {
+    match condition {
+        Expr::And(parts) | Expr::Or(parts) => recurse_metered(|| parts.iter().any(|part| any_term(part, test))),
+        term => test(term),
+    }
 }
 
 impl TableExpressionIndexes {
@@ -246,6 +277,22 @@ impl TableExpressionIndexes {
         normalize_value(expr, ConstantOrigin::Given(&self.values)).as_literal().cloned()
     }
 
+    /// Like [`Self::known_value`], with immutable functions computed, as in `$1 || '%'`.
+    pub(super) fn computed_value(&self, expr: &Expr, estimator: &Estimator) -> Option<Value> {
+        if let Some(value) = self.known_value(expr) {
+            return Some(value);
+        }
+        let mut constant = expr.clone();
+        constant.transform(&mut |part| {
+            if let Expr::Parameter { index, ty } = part
+                && let Some(value) = self.values.get(*index)
+            {
+                *part = Expr::literal(value.clone(), ty.clone());
+            }
+        });
+        (!has_parameter(&constant) && constant.is_immutable()).then(|| estimator.evaluate(&constant))?
+    }
+
     /// The conditions in the form that [`TableExpressionIndexes::usable_index`] takes; none if no index is partial.
     pub(super) fn normalized_conditions(&self, conjuncts: &[Expr]) -> Vec<Expr> {
         if self.indexes.iter().all(|index| index.predicate.is_empty()) {
@@ -307,13 +354,10 @@ impl TableExpressionIndexes {
                 && self.key_expr_position(side).is_none()
                 && self.keys.iter().any(|key| has_constant(key) && columns_of(key) == columns_of(side))
         };
-        let may_serve = |conjunct: &Expr| match conjunct {
-            Expr::Like { input, case_insensitive: false, negated: false, .. } if is_key(input) => true,
-            other => {
-                let mut found = false;
-                other.children(&mut |side| found |= may_become_key(side));
-                found
-            }
+        let may_serve = |conjunct: &Expr| {
+            let mut found = false;
+            conjunct.children(&mut |side| found |= may_become_key(side));
+            found || any_term(conjunct, &|term| has_parameter(term) && Pattern::of(term).is_some_and(|it| is_key(it.0)))
         };
         let facts = self.normalized_conditions(conjuncts);
         let may_follow = |index: &ComputedIndex| {

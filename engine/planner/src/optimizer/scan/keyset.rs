@@ -3,14 +3,16 @@
 //! ```text
 //!   (a, b) < (x, y)                 a < x   |   a = x, b < y
 //!   a < x OR (a = x AND b < y)      the same
+//!   a = x OR a LIKE 'x.%'           a = x   |   a >= 'x.', a < 'x/'
 //! ```
 
+use super::access::MAX_SPANS;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::{CompareOp, Expr};
 use quorate_types::Type;
 
-/// Each alternative is tried on each index.
-const MAX_ALTERNATIVES: usize = 32;
+/// Maximum fields of compared rows. Each alternative repeats the fields before its own.
+const MAX_ROW_FIELDS: usize = 32;
 
 /// The ways in which a condition can be true.
 pub(super) struct Disjuncts {
@@ -25,7 +27,7 @@ impl Disjuncts {
     /// The alternatives of the conjunct at index `at`, if it has any.
     pub(in crate::optimizer) fn of(conjuncts: &[Expr], at: usize) -> Option<Disjuncts> {
         match &conjuncts[at] {
-            Expr::Or(parts) if parts.len() <= MAX_ALTERNATIVES => {
+            Expr::Or(parts) if parts.len() <= MAX_SPANS => {
                 Some(Disjuncts { terms: parts.iter().cloned().map(conjuncts_of).collect(), implied: vec![at] })
             }
             Expr::Compare { op, left, right } if !matches!(op, CompareOp::Eq | CompareOp::Ne) => {
@@ -34,7 +36,7 @@ impl Disjuncts {
                 else {
                     return None;
                 };
-                let count = Some(left.len()).filter(|count| *count == right.len() && *count <= MAX_ALTERNATIVES)?;
+                let count = Some(left.len()).filter(|count| *count == right.len() && *count <= MAX_ROW_FIELDS)?;
                 let (strict, or_equal) = match op {
                     CompareOp::Lt | CompareOp::Le => (CompareOp::Lt, CompareOp::Le),
                     _ => (CompareOp::Gt, CompareOp::Ge),

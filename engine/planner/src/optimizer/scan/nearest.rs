@@ -126,7 +126,7 @@ fn may_have_index(table: &Table) -> bool {
 }
 
 /// Whether the relation is a table with row security below nothing but conditions.
-fn is_under_policy(mut rel: &Rel) -> bool {
+pub(in crate::optimizer) fn is_under_policy(mut rel: &Rel) -> bool {
     loop {
         rel = match rel {
             Rel::Filter { input, .. } | Rel::Join { left: input, kind: JoinKind::Semi | JoinKind::Anti, .. } => input,
@@ -266,7 +266,7 @@ impl Planner {
             keys.push(SortKey { expr: self.resolve_slots(key.expr.clone(), &layout)?, ..*key });
         }
         let (types, rows) = (node.types.clone(), node.rows);
-        let kind = NodeKind::Sort { input: Box::new(node), keys, limit };
+        let kind = NodeKind::Sort { input: Box::new(node), keys, presorted: 0, limit };
         Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: order.clone() })
     }
 

@@ -89,7 +89,7 @@ impl Planner {
         let columns: Vec<Col> = keys.iter().map(col).collect();
         let distinct = self.estimator.estimate_groups(&columns.iter().map(Col::expr).collect::<Vec<_>>(), runs);
         let rows = if one_is_enough { 1.0 } else { per_row.rows.max(1.0) };
-        let begin = cost::RERUN_COST + REQUEST_COST * min_requests_per_run(&per_row);
+        let begin = run_startup_cost(&per_row);
         let each = |runs: f64| begin + cost::node_cost(&per_row, runs).of_fraction(rows / per_row.rows.max(1.0));
         let kept = runs * CACHE_LOOKUP_COST + distinct * CACHE_INSERT_COST * (1.0 + rows);
         let (mut least, mut memoizes) = (runs * each(runs), false);
@@ -177,6 +177,11 @@ fn memoize_node(per_row: Node, pass: Option<Node>, memoize: Memoize) -> Node {
     let (types, rows) = (per_row.types.clone(), per_row.rows);
     let kind = NodeKind::Memoize { input: Box::new(per_row), pass: pass.map(Box::new), memoize: Box::new(memoize) };
     Node { kind, types, rows }
+}
+
+/// The cost of each run of a plan, apart from that of its rows.
+pub(in crate::optimizer) fn run_startup_cost(node: &Node) -> f64 {
+    cost::RERUN_COST + REQUEST_COST * min_requests_per_run(node)
 }
 
 /// The reads of tables that each run of a plan sends at least. Hashed relations serve all runs.

@@ -53,7 +53,10 @@ fn safety_class(expr: &Expr) -> SafetyClass {
             )
         }
         Expr::Case { .. } | Expr::Coalesce { .. } => SafetyClass::Infallible,
-        Expr::Like { pattern, escape: None, .. } => infallible_if(columns_of(pattern).is_empty()),
+        Expr::Like { pattern, escape, .. } => {
+            infallible_if(escape.iter().chain([pattern]).all(|operand| columns_of(operand).is_empty()))
+        }
+        Expr::Regex { pattern, .. } => infallible_if(columns_of(pattern).is_empty()),
         // Numerics of a declared precision are far from the limit of the type.
         Expr::Binary { op: Operator::Add | Operator::Sub | Operator::Mul, ty: Type::Numeric(_), .. } => infallible_if(
             !expr.any(&mut |part| matches!(part, Expr::Column { ty, .. } if *ty.base() == Type::Numeric(None))),
@@ -67,8 +70,6 @@ fn safety_class(expr: &Expr) -> SafetyClass {
         Expr::Call { .. }
         | Expr::Binary { .. }
         | Expr::Negate { .. }
-        | Expr::Like { .. }
-        | Expr::Regex { .. }
         | Expr::Share { .. }
         | Expr::Shared { .. }
         | Expr::Array { .. }
