@@ -14,6 +14,7 @@
 //!     checker           what judges a run; `simulation` itself watches every register of every replica
 //!   bin/simulate.rs     the same as a command: any seeds, workloads and faults; `.ci/release` gives it fresh seeds
 //!   tests/costs/        allocations and instructions of typical statements, against recorded numbers
+//!     reads             counts the rows that a plan reads, here and on PostgreSQL
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
 //!     differ            generates, runs and compares them; `differ` runs any seeds, and against PostgreSQL
 //! ```
@@ -30,6 +31,7 @@ pub mod golden;
 pub mod pitfalls;
 pub mod postgres;
 mod prerequisite;
+pub mod reads;
 pub mod seeds;
 pub mod simulation;
 pub mod tidy;
