@@ -1,4 +1,4 @@
-//! A client of PostgreSQL's simple protocol that shows every message.
+//! A client of PostgreSQL's protocol that shows every message.
 //!
 //! `tokio_postgres` hides command tags and the state of the transaction, and loses its connection when a COPY is refused.
 
@@ -74,6 +74,25 @@ impl Socket {
     /// Queues a text of statements.
     pub fn send_query(&mut self, sql: &str) -> io::Result<()> {
         frontend::query(sql, &mut self.output)
+    }
+
+    /// Queues the messages that make a portal for a statement without parameters.
+    pub fn send_bind(&mut self, portal: &str, sql: &str) -> io::Result<()> {
+        frontend::parse("", sql, [], &mut self.output)?;
+        let no_value = |(): (), _: &mut BytesMut| Ok(postgres_protocol::IsNull::Yes);
+        frontend::bind(portal, "", [], [], no_value, [], &mut self.output)
+            .map_err(|_| io::Error::other("the name of a portal cannot be sent"))
+    }
+
+    /// Queues the messages that ask for the columns of a portal, and for its next rows: all if `max_rows` is 0.
+    pub fn send_execute(&mut self, portal: &str, max_rows: i32) -> io::Result<()> {
+        frontend::describe(b'P', portal, &mut self.output)?;
+        frontend::execute(portal, max_rows, &mut self.output)
+    }
+
+    /// Queues the end of a pipeline.
+    pub fn send_sync(&mut self) {
+        frontend::sync(&mut self.output);
     }
 
     /// Queues all data of a COPY FROM STDIN.

@@ -1,4 +1,4 @@
-//! The way from the old primary key of a row to its new one, for a cursor that locks the row after another transaction has changed it.
+//! The way from the old primary key of a row to its new one, for a cursor whose row has changed since it was read.
 //!
 //! ```text
 //!   commit 50   DELETE WHERE id = 1          key 1: replaced at time 1
@@ -76,6 +76,40 @@ async fn record_row_move(txn: &mut Transaction, key: &[u8], time: u64, departure
     Ok(txn.spill_if_needed().await?)
 }
 
+/// The key of the row that was at `key` at a position among the transaction's own writes; `None` if the row is gone.
+pub fn follow_own_moves(txn: &Transaction, mut key: Vec<u8>, mut since: u64) -> Result<Option<Vec<u8>>> {
+    while let Some(left) = txn.first_deletion(&key, since)? {
+        interrupt::spend(8)?;
+        // The note of a move comes before the deletion of its key. A later one is about the next row there.
+        let Some((_, note)) = txn.first_note(&key, since)?.filter(|(position, _)| *position < left) else {
+            return Ok(None);
+        };
+        let ((_, RowMoveEvent::Moved(to)), _) = decode_note(&note)? else { return Ok(None) };
+        let Some(arrival) = txn.first_put(&to, left)? else { return Ok(None) };
+        key = to;
+        since = arrival + 1;
+    }
+    Ok(Some(key))
+}
+
+/// The key at `upto` of the row that was at `key` after the commit `after`; `None` if the row is gone.
+pub async fn follow_committed_moves(
+    client: &Client,
+    mut key: Vec<u8>,
+    after: TxnId,
+    upto: TxnId,
+) -> Result<Option<Vec<u8>>> {
+    let mut since = KeyHistoryPosition::after(after);
+    while since < KeyHistoryPosition::after(upto) {
+        match find_row_moves(client, &[(&key, since)], upto).await?.pop().flatten() {
+            None => break,
+            Some((moment, RowMoveEvent::Moved(to))) => (key, since) = (to, moment),
+            Some((_, RowMoveEvent::LeftPartition | RowMoveEvent::Deleted)) => return Ok(None),
+        }
+    }
+    Ok(Some(key))
+}
+
 /// For each row, given by a key and a moment at which it was there: its departure from that key up to `upto`, if there was one.
 pub async fn find_row_moves(
     client: &Client,
@@ -115,11 +149,15 @@ fn events_of(change: &KeyChange) -> Result<(&[u8], Vec<(KeyHistoryPosition, RowM
     };
     let mut events = Vec::new();
     while !notes.is_empty() {
-        let decoded = bincode::decode_from_slice(notes, standard().with_limit::<MAX_DECODED_BYTES>());
-        let damaged = |_| Error::new(SqlState::DATA_CORRUPTED, "the note of a changed key is damaged");
-        let ((time, departure), length): ((u64, RowMoveEvent), usize) = decoded.map_err(damaged)?;
+        let ((time, departure), length) = decode_note(notes)?;
         events.push((KeyHistoryPosition(change.id, time), departure));
         notes = &notes[length..];
     }
     Ok((key, events))
+}
+
+/// The time and the event of the first note in `bytes`, and its length.
+fn decode_note(bytes: &[u8]) -> Result<((u64, RowMoveEvent), usize)> {
+    bincode::decode_from_slice(bytes, standard().with_limit::<MAX_DECODED_BYTES>())
+        .map_err(|_| Error::new(SqlState::DATA_CORRUPTED, "the note of a changed key is damaged"))
 }

@@ -23,6 +23,7 @@
 //! | evaluation | `eval` | `Env` and `Context`, the values of expressions, and the interface `Upcalls` |
 //! | | `spill`, `key_spans`, `sequence` | rows that do not fit in memory; the spans that a scan reads; sequences |
 //! | | `analyze`, `estimate` | ANALYZE; the evaluator of the optimizer's estimates |
+//! | cursors | `current_of`, `cursor_tables` | the present key of a cursor's row; the tables that a cursor holds |
 //! | functions | `monitor_call`, `session_call` | functions that wait for other nodes, or for the session's locks |
 //! | | `history`, `backup` | the changes of tables; the catalog of a backup, and the records of jobs |
 //! | | `function`, `system` | functions that need the session or the catalog; rows of system tables |
@@ -55,6 +56,8 @@ mod clock;
 pub mod cluster;
 mod column;
 pub mod copy;
+mod current_of;
+mod cursor_tables;
 mod ddl;
 mod dml;
 mod estimate;
@@ -102,6 +105,7 @@ pub use broadcast::Broadcast;
 pub use catalog::require_named_locks;
 pub use cells::{SessionVectorNotes, VectorIndexes};
 pub use clock::{pg_to_wall, wall_to_pg};
+pub use cursor_tables::{enter_cursor_tables, scanned_tables};
 pub use ddl::access::password;
 pub use ddl::{CatalogChange, DdlContext, reopen_abandoned_table, run_ddl};
 pub use dml::{Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
@@ -121,7 +125,7 @@ pub use routine::SessionRoutines;
 pub use run::{PlanRun, RunOutcome};
 pub use session_call::{snapshot_id, snapshot_name};
 pub use state::deferred::{DeferredMark, DeferredWork};
-pub use state::lists::{CursorAndStatementLists, ListedCursor, ListedStatement};
+pub use state::lists::{CursorAndStatementLists, CursorQuery, ListedCursor, ListedStatement};
 pub use state::sequences::SequenceCache;
 pub use state::session::SessionState;
 pub use upcalls::Executor;

@@ -1,11 +1,11 @@
-//! The rows of a cursor with FOR UPDATE or another row lock, between their lock and their FETCH.
+//! The rows of a cursor or portal with FOR UPDATE or another row lock, between their lock and their FETCH.
 //!
 //! A scan leaves out the rows that a later statement of its transaction has changed. It reads a page at a time, so the cursor
 //! checks again for each row that it returns.
 
 use crate::keys::IndexLayout;
 use crate::run::PlanRun;
-use quorate_planner::catalog::TableId;
+use crate::state::lists::CursorQuery;
 use quorate_txn::{StatementSnapshot, Transaction};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -20,13 +20,15 @@ pub struct LockedRows {
 }
 
 impl LockedRows {
-    /// `locked` has the tables whose keys follow the columns of each row, with the width of each key.
-    /// `None` if there are none, or if the query's own routines may write: their changes leave no row out.
-    pub fn of(locked: &[(TableId, usize)], run: &PlanRun) -> Option<LockedRows> {
-        let snapshot = run.env().snapshot.filter(|_| !locked.is_empty() && !run.program().calls.may_write())?;
+    /// `None` if the query locks no row that it shows, or if its own routines may write: their changes leave no row out.
+    pub fn of(query: &CursorQuery, run: &PlanRun) -> Option<LockedRows> {
+        if !query.locks || run.program().calls.may_write() {
+            return None;
+        }
+        let snapshot = query.snapshot?;
         let catalog = &run.env().facts.catalog;
         let (mut keys, mut start) = (Vec::new(), run.program().plan.columns.as_ref()?.len());
-        for (id, width) in locked {
+        for (id, width) in query.keys.as_deref()? {
             let table = catalog.table(*id)?;
             for leaf in catalog.leaves_of(table) {
                 if leaf.has_primary_key() == table.has_primary_key() {

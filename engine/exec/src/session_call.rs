@@ -5,6 +5,7 @@
 use crate::broadcast::Broadcast;
 use crate::catalog::require_named_locks;
 use crate::cluster::call::SessionCall;
+use crate::current_of::current_key_column;
 use crate::eval::Context;
 use crate::notice::Notice;
 use crate::sequence;
@@ -64,6 +65,7 @@ impl SessionCall {
             SessionCall::Age(xid) => {
                 Ok(Value::Int4(xid_age(*xid, state.transaction_id().unwrap_or(context.txn.read_id().0))))
             }
+            SessionCall::CurrentKey(name, table, place) => current_key_column(context, name, *table, *place).await,
             SessionCall::ExportSnapshot => {
                 context.txn.pin_snapshot();
                 Ok(Value::text(snapshot_name(context.txn.read_id())))

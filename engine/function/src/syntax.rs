@@ -1,6 +1,6 @@
 //! Functions that the binder calls for forms of SQL's syntax. No name finds them, and the binder gives the types.
 
-use crate::Volatility::{Immutable, Stable};
+use crate::Volatility::{Immutable, Stable, Volatile};
 use crate::hosted::{SessionFn, session_builtin};
 use crate::{Builtin, Call, array, array_parts, builtin, json, math, regexp, time};
 use quorate_types::datetime::is_infinite_date;
@@ -21,8 +21,9 @@ pub static SESSION_USER: Builtin = session_builtin("session_user() -> name", Sta
 pub static CURRENT_CATALOG: Builtin = session_builtin("current_database() -> name", Stable, SessionFn::CurrentDatabase);
 pub static CURRENT_SCHEMA: Builtin = session_builtin("current_schema() -> name", Stable, SessionFn::CurrentSchema);
 
-/// One column of the key of a cursor's current row, by the cursor, the table, and the position in its primary key.
-pub static CURRENT_OF: Builtin = session_builtin("current_of(text, oid, int4) -> any", Stable, SessionFn::CurrentOf);
+/// One column of the key that a cursor's current row has now, by the cursor, the table, and the position in its primary key.
+pub static CURRENT_OF: Builtin =
+    session_builtin("current_of(text, oid, int4) -> any", Volatile, SessionFn::CurrentOf).takes_nulls();
 
 pub static LEAST: Builtin = math::LEAST;
 pub static GREATEST: Builtin = math::GREATEST;

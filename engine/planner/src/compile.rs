@@ -88,7 +88,9 @@ fn make_plan(
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
         let (keys, locks) = match &mut bound.bound {
-            BoundPlan::Query(query) => least.plus(bound.room).provide(|| binder::append_cursor_keys(query)),
+            BoundPlan::Query(query) => {
+                least.plus(bound.room).provide(|| binder::append_cursor_keys(query, !name.is_empty()))
+            }
             _ => (Vec::new(), false),
         };
         let plan =
@@ -99,6 +101,8 @@ fn make_plan(
         }
         let (wants_values, choices) = (plan.wants_values, plan.choices.clone());
         let (parameters, notices) = (plan.parameters.clone(), plan.notices.clone());
+        // The client of a portal knows its columns already, so a change of them must be noticed.
+        let columns = if name.is_empty() { plan.columns.clone() } else { None };
         let cursor =
             DeclaredCursor { name: name.clone(), hold: *hold, scroll: *scroll, keys, locks, plan: Arc::new(plan) };
         let body = PlanBody::Declare(Box::new(cursor));
@@ -107,7 +111,7 @@ fn make_plan(
             body,
             init,
             ctes,
-            columns: None,
+            columns,
             parameters,
             tag: "DECLARE CURSOR",
             notices,
@@ -146,8 +150,10 @@ pub struct RoutinePlan {
     pub plan: Plan,
     /// The expression of a statement that only computes one value.
     pub value: Option<crate::plan::Expr>,
-    /// For a cursor that locks: as [`DeclaredCursor::keys`].
+    /// For a cursor or loop: as [`DeclaredCursor::keys`].
     pub keys: Vec<(TableId, usize)>,
+    /// As [`DeclaredCursor::locks`].
+    pub locks: bool,
 }
 
 /// Plans a statement of a routine's body.
@@ -161,19 +167,18 @@ pub fn plan_in_routine<'a>(
 ) -> Result<RoutinePlan> {
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
         let plan = plan_in_routine(statement, purpose, context, variables, options, knowledge)?.plan;
-        return Ok(RoutinePlan { plan: wrap_in_explain(plan, *shown), value: None, keys: Vec::new() });
+        return Ok(RoutinePlan { plan: wrap_in_explain(plan, *shown), value: None, keys: Vec::new(), locks: false });
     }
     with_resource_limits(statement, context, || {
         let (mut bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
-        let (mut keys, mut options) = (Vec::new(), options);
-        if let (EmbeddedSqlKind::Cursor, BoundPlan::Query(query)) = (purpose, &mut bound.bound) {
-            options.is_cursor = true;
-            let width = query.columns.len();
-            match binder::append_cursor_keys(query) {
-                (added, true) => keys = added,
-                (_, false) => query.columns.truncate(width),
+        let mut options = options;
+        let (keys, locks) = match (purpose, &mut bound.bound) {
+            (EmbeddedSqlKind::Cursor | EmbeddedSqlKind::Loop, BoundPlan::Query(query)) => {
+                options.is_cursor = true;
+                binder::append_cursor_keys(query, purpose == EmbeddedSqlKind::Cursor)
             }
-        }
+            _ => (Vec::new(), false),
+        };
         let plan = optimize_with_stack(
             bound,
             statement.room.max(context.catalog.stored_expr_stack()),
@@ -181,6 +186,6 @@ pub fn plan_in_routine<'a>(
             &[],
             knowledge,
         )?;
-        Ok(RoutinePlan { plan, value, keys })
+        Ok(RoutinePlan { plan, value, keys, locks })
     })
 }

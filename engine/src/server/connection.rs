@@ -154,7 +154,7 @@ impl ClientConnection {
                 frontend::BIND_TAG => self.bind_now(body),
                 frontend::DESCRIBE_TAG => self.describe(body)?.is_ok(),
                 frontend::SYNC_TAG => self.sync_now()?,
-                frontend::EXECUTE_TAG => {
+                frontend::EXECUTE_TAG if !self.names.has_just_bound_named() => {
                     let Ok(ExecuteMessage { portal: "", max_rows }) = frontend::execute(body) else { break };
                     unread.advance(length);
                     return Ok(Some(ExecuteMessage { portal: "", max_rows }));
@@ -238,6 +238,10 @@ impl ClientConnection {
     }
 
     async fn dispatch(&mut self, frame: Frame) -> ConnectionResult<()> {
+        if self.names.just_bound.is_some() {
+            let outcome = self.start_bound_portal(&frame).await;
+            self.report_if_failed(outcome)?;
+        }
         if !matches!(frame.kind, frontend::BIND_TAG | frontend::DESCRIBE_TAG | frontend::EXECUTE_TAG) {
             self.session.end_shared_statement();
         }
@@ -276,10 +280,13 @@ impl ClientConnection {
         self.send_ready_for_query()
     }
 
-    /// Like `sync`; `false` if a transaction must be ended or a portal closed.
+    /// Like `sync`; `false` if a transaction must be ended, or a portal started or closed.
     fn sync_now(&mut self) -> ConnectionResult<bool> {
         let is_idle = self.session.transaction_status() == TransactionStatus::Idle;
-        if self.pipelined || is_idle && (self.names.has_named_portals() || self.names.is_unnamed_running()) {
+        if self.pipelined
+            || self.names.just_bound.is_some()
+            || is_idle && (self.names.has_named_portals() || self.names.is_unnamed_running())
+        {
             return Ok(false);
         }
         self.session.end_shared_statement();

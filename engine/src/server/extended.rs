@@ -91,7 +91,7 @@ impl ClientConnection {
     /// Like `bind`, for the unnamed portal; `false` if it must wait or has failed. It has then changed nothing.
     pub(super) fn bind_now(&mut self, body: &[u8]) -> bool {
         let Ok(bind) = frontend::bind(body) else { return false };
-        if !bind.portal.is_empty() || self.names.is_unnamed_running() {
+        if !bind.portal.is_empty() || self.names.is_unnamed_running() || self.names.has_just_bound_named() {
             return false;
         }
         let Ok(statement) = self.begin_bound_statement(&bind) else { return false };
@@ -249,6 +249,7 @@ impl ClientConnection {
     /// Takes a portal's work out of it; the unfinished rest is put back later.
     fn take<'a>(&mut self, message: &ExecuteMessage<'a>) -> Result<RunningPortal<'a>> {
         let name = message.portal;
+        self.names.just_bound = None;
         let has_failed = self.session.transaction_status() == TransactionStatus::Failed;
         let portal = self.names.portal(name, &mut self.session)?;
         let returns_rows = portal.statement.prepared.as_ref().is_none_or(|prepared| prepared.columns.is_some());
@@ -314,11 +315,16 @@ impl ClientConnection {
                 if let Some(token) = self.session.token_before(prepared) {
                     Box::pin(self.output.send_commit_token(&token)).await?;
                 }
-                let started = match self.session.start_statement(prepared, &params, mode) {
-                    Either::Left(result) => result.into_inner(),
-                    Either::Right(rest) => self.input.run_cancelling_on_disconnect(&self.seat, rest).await,
+                let started = if self.needs_cursor(prepared, run.name, max_rows, mode) {
+                    self.start_as_cursor(&run.statement, prepared, params, max_rows.min(BATCH_ROWS)).await
+                } else {
+                    let started = match self.session.start_statement(prepared, &params, mode) {
+                        Either::Left(result) => result.into_inner(),
+                        Either::Right(rest) => self.input.run_cancelling_on_disconnect(&self.seat, rest).await,
+                    };
+                    self.recycle_params(params);
+                    started
                 };
-                self.recycle_params(params);
                 match started {
                     Ok(execution) => execution,
                     Err(error) => return Ok(Err(error)),
@@ -459,9 +465,12 @@ impl ClientConnection {
         }
     }
 
-    fn restore_portal_progress(&mut self, name: &str, progress: CursorProgress) {
+    pub(super) fn restore_portal_progress(&mut self, name: &str, progress: CursorProgress) {
         if let Ok(portal) = self.names.portal(name, &mut self.session) {
             *portal.progress = progress;
+        }
+        if !name.is_empty() {
+            self.session.note_portal_tables(name);
         }
     }
 

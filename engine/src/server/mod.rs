@@ -11,7 +11,7 @@
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
 //!                                                         replication/  its commands, with replication=database
 //!                              Parse Bind Describe        extended.rs   statements and portals by name
-//!                              Execute Close Sync Flush
+//!                              Execute Close Sync Flush   early_start.rs   the portals that are opened as cursors
 //!                              FunctionCall               function_call.rs
 //!                              CopyData CopyDone CopyFail copy.rs       while COPY FROM STDIN wants data
 //!  second connection: CancelRequest ──► gateway ──► the session, here or on another node
@@ -36,6 +36,7 @@ mod connection;
 mod copy;
 mod descriptors;
 mod disconnect;
+mod early_start;
 mod encode;
 mod encoding;
 mod entry;

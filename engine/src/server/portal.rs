@@ -17,7 +17,7 @@ use ahash::AHashMap;
 use parking_lot::Mutex;
 use quorate_types::Type;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// A statement made by Parse.
 #[derive(Debug)]
@@ -30,6 +30,8 @@ pub(super) struct ProtocolStatement {
     pub(super) rows_need_context: bool,
     /// The last encoded RowDescription, kept because drivers ask for it before each Execute. The mutex is never contended.
     pub(super) description: Mutex<Option<EncodedDescription>>,
+    /// The statement that opens its query as a cursor, once a portal has needed that.
+    pub(super) declaration: OnceLock<Arc<Prepared>>,
 }
 
 /// An encoded RowDescription, with all that it depends on besides its statement.
@@ -48,6 +50,7 @@ impl ProtocolStatement {
             params_need_context: false,
             rows_need_context: false,
             description: Mutex::default(),
+            declaration: OnceLock::new(),
         }
     }
 
@@ -66,6 +69,7 @@ impl ProtocolStatement {
                     .any(|c| needs_type_context(&(&c.ty).into())),
             prepared: Some(prepared),
             description: Mutex::default(),
+            declaration: OnceLock::new(),
         }
     }
 }
@@ -94,6 +98,8 @@ pub(super) struct PreparedObjects {
     unnamed: Option<Portal>,
     /// The other portals, by name.
     portals: BTreeMap<Box<str>, Portal>,
+    /// The portal of the last Bind, while nothing but Describe has followed. See `early_start.rs`.
+    pub(super) just_bound: Option<Box<str>>,
 }
 
 impl PreparedObjects {
@@ -136,6 +142,7 @@ impl PreparedObjects {
 
     /// Adds a portal, and returns the one that it replaces, for the caller to close.
     pub(super) fn add_portal(&mut self, name: &str, portal: Portal) -> Option<Portal> {
+        self.just_bound = Some(name.into());
         if name.is_empty() { self.unnamed.replace(portal) } else { self.portals.insert(name.into(), portal) }
     }
 
@@ -151,6 +158,11 @@ impl PreparedObjects {
 
     pub(super) fn remove_portal(&mut self, name: &str) -> Option<Portal> {
         if name.is_empty() { self.unnamed.take() } else { self.portals.remove(name) }
+    }
+
+    /// Whether a named portal has just been bound, and must be started before the unnamed one is used.
+    pub(super) fn has_just_bound_named(&self) -> bool {
+        self.just_bound.as_ref().is_some_and(|name| !name.is_empty())
     }
 
     pub(super) fn has_named_portals(&self) -> bool {

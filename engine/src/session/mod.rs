@@ -85,3 +85,4 @@ pub(crate) use statement::declared::{DeclaredTypes, column_type};
 pub use statement::execution::{ExecuteMode, Execution};
 pub(crate) use statement::execution::{StartedStatement, failed_transaction_error};
 pub use statement::prepared::Prepared;
+pub(crate) use statement::prepared::QueryKind;

@@ -88,6 +88,8 @@ pub struct Session {
     pub(super) lists: Option<Arc<CursorAndStatementLists>>,
     /// Cursors of DECLARE, and named portals.
     pub(super) cursors: BTreeMap<String, SqlCursor>,
+    /// The rows that the Execute of the portal which is being opened asks for; 0 if none has come.
+    pub(super) first_fetch_rows: usize,
     pub(crate) cancel: CancelHandle,
     pub(super) sequences: Arc<SessionSequences>,
     /// The deferred constraints of the open transaction.
@@ -173,6 +175,7 @@ impl Session {
             notices: Vec::new(),
             lists: None,
             cursors: BTreeMap::new(),
+            first_fetch_rows: 0,
             cancel,
             sequences: Arc::default(),
             deferred: Arc::default(),

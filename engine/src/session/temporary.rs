@@ -147,6 +147,7 @@ impl Session {
 
     /// Runs internal DDL, which no statement has asked for, in the open transaction.
     async fn run_internal_ddl(&mut self, ddl: &Ddl) -> Result<(), Error> {
+        self.lists = Some(self.session_lists(false));
         let mut run = self.empty_plan_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &self.gateway.client);

@@ -10,7 +10,7 @@ const ORDER: &str = "broadcast change retry records memory hashed clock notice a
     catalog subscription cells keys layout key_changes program
     notify monitor cluster statistics state
     eval spill key_spans sequence analyze estimate
-    monitor_call session_call history backup function system
+    current_of cursor_tables monitor_call session_call history backup function system
     column pushdown operator
     dml copy undo space publish
     ddl check restore

@@ -268,3 +268,54 @@ fn a_loop_that_commits_keeps_its_rows() {
         assert_eq!(one.number("SELECT sum(n) FROM t").await, 4);
     });
 }
+
+const PARTITIONS: &str = "CREATE TABLE p (id int PRIMARY KEY) PARTITION BY RANGE (id); \
+    CREATE TABLE low PARTITION OF p FOR VALUES FROM (0) TO (10); \
+    CREATE TABLE high PARTITION OF p FOR VALUES FROM (10) TO (20); \
+    INSERT INTO p VALUES (1), (11)";
+
+#[test]
+fn a_change_of_a_partition_waits_for_a_cursor_that_may_lock_its_rows() {
+    scene("", async |_, mut one, mut other| {
+        one.run(&format!("{SETUP}; {PARTITIONS}")).await;
+        other.run("SET lock_timeout = '1s'").await;
+        for open in openings("SELECT id FROM p ORDER BY id FOR UPDATE") {
+            one.run(&format!("{READ_COMMITTED}; {open}; FETCH 1 c")).await;
+            for change in ["TRUNCATE high", "DROP TABLE high", "ALTER TABLE p DETACH PARTITION high"] {
+                assert_eq!(other.code(change).await, "55P03", "{open}; {change}");
+            }
+            other.run("CREATE TABLE unrelated (); DROP TABLE unrelated").await;
+            one.run("SELECT FROM t").await;
+            assert_eq!(fetch(&mut one, "ALL").await, [11], "{open}");
+            assert_eq!(one.code("COMMIT").await, "");
+        }
+    });
+}
+
+#[test]
+fn a_cursor_holds_no_partition_that_its_parameters_exclude() {
+    scene("", async |_, mut one, mut other| {
+        one.run(PARTITIONS).await;
+        let open = "OPEN c FOR SELECT id FROM p WHERE id < most FOR UPDATE";
+        one.run(&format!("{READ_COMMITTED}; DO $$ DECLARE c refcursor := 'c'; most int := 5; BEGIN {open}; END $$"))
+            .await;
+        other.run("SET lock_timeout = '1s'").await;
+        assert_eq!(other.code("TRUNCATE high").await, "");
+        assert_eq!(other.code("TRUNCATE low").await, "55P03");
+        assert_eq!(fetch(&mut one, "ALL").await, [1]);
+    });
+}
+
+#[test]
+fn current_of_follows_a_row_that_others_have_moved() {
+    for open in openings("SELECT id FROM t WHERE id IN (2, 3)") {
+        scene("", async |_, mut one, mut other| {
+            one.run(&format!("{SETUP}; COMMIT; {READ_COMMITTED}; {open}; FETCH 1 c")).await;
+            other.run("UPDATE t SET id = 200 WHERE id = 2; DELETE FROM t WHERE id = 3").await;
+            other.run("INSERT INTO t VALUES (2, 0), (3, 0)").await;
+            one.run("UPDATE t SET id = 300 WHERE id = 200; UPDATE t SET n = 1 WHERE CURRENT OF c").await;
+            one.run("FETCH 1 c; UPDATE t SET n = 1 WHERE CURRENT OF c").await;
+            assert_eq!(one.number("SELECT sum(id) FROM t WHERE n = 1").await, 300, "{open}");
+        });
+    }
+}

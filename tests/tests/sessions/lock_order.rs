@@ -130,3 +130,36 @@ fn nowait_does_not_wait_for_a_prepared_writer() {
         }
     });
 }
+
+#[test]
+fn a_savepoint_saves_a_snapshot_transaction_from_a_write_conflict() {
+    scene("", async |_, mut one, mut other| {
+        let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ";
+        one.run(&format!("{begin}; SELECT FROM t; INSERT INTO t VALUES (7, 0); SAVEPOINT s")).await;
+        for write in ["UPDATE t SET n = 9 WHERE id = 1", "DELETE FROM t", "SELECT FROM t WHERE id = 1 FOR SHARE"] {
+            other.run("UPDATE t SET n = n + 1 WHERE id = 1").await;
+            assert_eq!(one.code(write).await, "40001", "{write}");
+            one.run("ROLLBACK TO s").await;
+            assert_eq!(one.number("SELECT sum(n) FROM t").await, 0, "{write}");
+        }
+        assert_eq!(one.code("COMMIT").await, "");
+        assert_eq!(other.number("SELECT sum(id * 10 + n) FROM t").await, 83);
+
+        // A rollback that loses all work gets a new snapshot, so that a second try can succeed.
+        one.run(&format!("{begin}; SAVEPOINT whole; SELECT FROM t; SAVEPOINT part")).await;
+        other.run("UPDATE t SET n = 4 WHERE id = 1").await;
+        assert_eq!(one.code("UPDATE t SET n = n + 1 WHERE id = 1").await, "40001");
+        one.run("ROLLBACK TO whole; SELECT FROM t; UPDATE t SET n = n + 1 WHERE id = 1; COMMIT").await;
+        assert_eq!(other.number("SELECT n FROM t WHERE id = 1").await, 5);
+    });
+}
+
+#[test]
+fn no_savepoint_saves_a_serializable_transaction_whose_read_has_changed() {
+    scene("", async |_, mut one, mut other| {
+        one.run("BEGIN; SELECT n FROM t WHERE id = 1; INSERT INTO t VALUES (7, 0); SAVEPOINT s").await;
+        other.run("UPDATE t SET n = 1 WHERE id = 1").await;
+        assert_eq!(one.code("UPDATE t SET n = 9 WHERE id = 1").await, "40001");
+        assert_eq!(one.code("ROLLBACK TO s").await, "40001");
+    });
+}

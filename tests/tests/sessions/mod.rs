@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `locks.rs` | advisory and table locks |
 //! | `locked_rows.rs` | which rows a statement locks |
-//! | `cursors.rs` | when cursors and loops lock their rows |
+//! | `cursors.rs` | when cursors and loops lock their rows and partitions |
 //! | `rows.rs` | row locks, upserts, foreign keys and exclusion constraints beside other writers |
 //! | `constraints.rs` | the writers that constraints wait for, and yield to |
 //! | `lock_order.rs` | the order of the holders of a row; savepoints and prepared transactions |

@@ -2,7 +2,7 @@
 
 use crate::broadcast::Broadcast;
 use quorate_pgclient::replication::Lsn;
-use quorate_planner::catalog::SequenceId;
+use quorate_planner::catalog::{SequenceId, TableId};
 use quorate_storage::Span;
 use quorate_txn::{CommitToken, LockSharing, LockWait, NamedLockRequest, TxnId};
 use quorate_types::error::{Error, SqlState};
@@ -64,6 +64,8 @@ pub enum SessionCall {
     LastValue(SequenceId),
     /// `age(xid)`
     Age(u32),
+    /// WHERE CURRENT OF: the cursor, the table, and a position in its primary key.
+    CurrentKey(String, TableId, usize),
 }
 
 /// The request of a monitoring function.

@@ -7,7 +7,7 @@
 //! Other transactions may write to the table meanwhile: see `backfill/`.
 //!
 //! ```text
-//!   core         writer.rs (descriptors), record.rs (edits that publications need)
+//!   core         writer.rs (descriptors), record.rs (edits that publications need), open_cursors.rs (tables in use)
 //!   stored SQL   definition.rs, resolve.rs
 //!   tables       table/, partition/, backfill/ (changes that read or rewrite all rows)
 //!   any object   name.rs, drop.rs
@@ -29,6 +29,7 @@ mod definition;
 mod drop;
 mod name;
 pub(crate) mod object;
+mod open_cursors;
 mod partition;
 mod publication;
 mod record;
@@ -91,6 +92,9 @@ pub struct CatalogChange {
 #[crate::boxed]
 pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     let facts = ddl_context.context.env.facts.clone();
+    let tag = ddl_context.context.program.plan.tag;
+    let in_use = open_cursors::TablesInUse::before(ddl_context.context.env, ddl);
+    in_use.refuse_statement(&facts.catalog, ddl, tag)?;
     let with_triggers = routine::truncated_with_triggers(&facts.catalog, ddl);
     let changed = match ddl {
         Ddl::Refresh { table, .. } => {
@@ -103,6 +107,9 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
         _ if with_triggers.is_empty() => run_ordinary_ddl(ddl_context, ddl).await,
         _ => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
     };
+    let changed = changed.and_then(|change| {
+        change.view.as_ref().map_or(Ok(()), |new| in_use.refuse_loss(&facts.catalog, new, tag)).map(|()| change)
+    });
     changed.inspect_err(|_| crate::eval::undo_call_effects(ddl_context.context.env))
 }
 

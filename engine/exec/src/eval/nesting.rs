@@ -177,6 +177,11 @@ impl Env {
         self.row_by_row && self.nesting.calls.may_write()
     }
 
+    /// Whether it runs for the fetch of a cursor, which has entered its partitions when it was opened.
+    pub(crate) fn is_cursor_fetch(&self) -> bool {
+        self.asked_rows.is_some()
+    }
+
     /// Passes control to an `Env` inside this one, or takes it back.
     pub(crate) fn swap_state_with(&mut self, inner: &mut Env) {
         std::mem::swap(self.effects.get_mut(), inner.effects.get_mut());

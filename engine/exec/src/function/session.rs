@@ -4,7 +4,7 @@ use super::monitor;
 use super::privilege::check_sequence_privilege;
 use crate::broadcast::Broadcast;
 use crate::cluster::call::{ClusterCall, SessionCall, misplaced_call_error};
-use crate::eval::{Env, SequenceDraw, SessionFunctionCall};
+use crate::eval::{SequenceDraw, SessionFunctionCall};
 use crate::monitor::address_value;
 use crate::session_call::{advisory_lock_name, advisory_lock_request, lock_sharing};
 use crate::settings::table::SERVER_VERSION;
@@ -100,7 +100,11 @@ pub fn call(function: SessionFn, call: &SessionFunctionCall<'_>) -> Result<Value
         F::TxidIfAssigned => request_session_call(call, SessionCall::AssignedId, "txid_current_if_assigned()"),
         F::CurrentOf => {
             let (table, place) = (u32::try_from(call.int(1)).unwrap_or(0), usize::try_from(call.int(2)).unwrap_or(0));
-            cursor_key_column(call.env, call.text(0), TableId(table), place)
+            request_session_call(
+                call,
+                SessionCall::CurrentKey(call.text(0).to_owned(), TableId(table), place),
+                "CURRENT OF",
+            )
         }
         F::ExportSnapshot => request_session_call(call, SessionCall::ExportSnapshot, "pg_export_snapshot()"),
         F::AdvisoryLock { shared, xact, waits } => {
@@ -353,25 +357,4 @@ fn set_config(call: &SessionFunctionCall<'_>) -> Result<Value> {
 fn type_of(call: &SessionFunctionCall<'_>) -> Value {
     let ty = call.exprs.first().map_or(Type::Unknown, |expr| expr.declared_ty().clone());
     Value::Oid(ty.oid())
-}
-
-/// One column of the primary key of the row of `table` that a cursor is on.
-fn cursor_key_column(env: &Env, name: &str, table: TableId, place: usize) -> Result<Value> {
-    if env.nesting.depth > 0 {
-        return Err(Error::unsupported("WHERE CURRENT OF is not supported in a routine", "Name the row by its key."));
-    }
-    let mut cursors = env.facts.lists.iter().flat_map(|lists| &lists.cursors);
-    let cursor = cursors.find(|cursor| cursor.name == name);
-    let cursor =
-        cursor.ok_or_else(|| Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist")))?;
-    let mut keys = cursor.keys.iter().filter(|(known, _)| *known == table);
-    let wrong = match (keys.next(), keys.next()) {
-        (Some((_, Some(key))), None) => return Ok(key.get(place).cloned().unwrap_or_default()),
-        (Some((_, None)), None) => "is not positioned on a row".to_owned(),
-        _ => {
-            let table = env.facts.catalog.table(table).map_or("", |table| &table.name);
-            format!("is not a simply updatable scan of table \"{table}\"")
-        }
-    };
-    Err(Error::new(SqlState::INVALID_CURSOR_STATE, format!("cursor \"{name}\" {wrong}")))
 }

@@ -263,7 +263,7 @@ impl LockOperator {
         context: &mut Context<'_>,
     ) -> Result<LockGroup> {
         let scan = &leaf.scan;
-        if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
+        if scan.table.partition_of.is_some() && !context.env.is_cursor_fetch() && self.entered.insert(scan.table.id.0) {
             add_partition_dependency(context.txn, &context.env.facts.catalog, &scan.table, CatalogUseKind::Lock)
                 .await?;
         }

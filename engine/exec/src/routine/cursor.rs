@@ -6,15 +6,18 @@ use super::portal::RoutinePortal;
 use crate::Row;
 use crate::eval::{CallTransaction, Env};
 use crate::memory::LIST_ROW_OVERHEAD;
+use crate::state::lists::CursorPosition;
 use crate::state::session::SessionState;
+use quorate_planner::catalog::TableId;
 use quorate_planner::parser::FetchDirection;
-use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, RowSource};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, EmbeddedSqlKind, RowSource};
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 
 /// Bytes of a cursor beside its name, columns and rows.
 const CURSOR_OVERHEAD_BYTES: usize = 512;
@@ -27,6 +30,8 @@ pub(super) struct TransactionCursors {
     before: Option<OpenCursors>,
     /// The number of cursors that were ever opened.
     opened: u64,
+    /// The portals of the loops that have begun in this transaction, the innermost last. Each ends with its loop.
+    loops: Vec<Weak<RoutinePortal>>,
 }
 
 /// Cursors by name, with their positions. A change copies them while a statement keeps the earlier ones for its restart.
@@ -52,7 +57,27 @@ impl TransactionCursors {
         }
     }
 
+    pub(super) fn add_loop(&mut self, portal: &Arc<RoutinePortal>) {
+        self.loops.retain(|known| known.strong_count() > 0);
+        self.loops.push(Arc::downgrade(portal));
+    }
+
+    pub(super) fn position(&self, name: &str) -> Option<CursorPosition> {
+        let mut loops = self.loops.iter().rev().filter_map(Weak::upgrade);
+        match loops.find(|portal| portal.loop_cursor.as_deref() == Some(name)) {
+            Some(portal) => Some(portal.position_on(portal.loop_position.load(Ordering::Relaxed))),
+            None => self.open.0.get(name).map(|cursor| cursor.portal.position_on(cursor.position as usize)),
+        }
+    }
+
+    pub(super) fn tables_in_use(&self) -> Vec<Arc<[TableId]>> {
+        let cursors = self.open.0.values().map(|cursor| cursor.portal.clone());
+        let portals = cursors.chain(self.loops.iter().filter_map(Weak::upgrade));
+        portals.filter_map(|portal| portal.query.tables.clone()).collect()
+    }
+
     pub(super) fn close_all(&mut self) {
+        self.loops.clear();
         if self.opened > 0 {
             self.before = None;
             self.cursors_mut().clear();
@@ -110,7 +135,7 @@ impl Cursor {
 
     /// Moves among the fetched rows; returns the number of rows that it has passed or landed on.
     fn move_position(&mut self, direction: FetchDirection) -> u64 {
-        let (before, count) = (self.position, self.portal.rows().len() as i64);
+        let (before, count) = (self.position, self.portal.row_count() as i64);
         self.position = match direction {
             FetchDirection::Rows(rows) | FetchDirection::Relative(rows) => before.saturating_add(rows),
             FetchDirection::Absolute(row) if row < 0 => row + count + 1,
@@ -125,7 +150,7 @@ impl Cursor {
     }
 
     fn current(&self) -> Option<Row> {
-        self.portal.rows().get(usize::try_from(self.position - 1).ok()?).cloned()
+        self.portal.row(self.position as usize)
     }
 }
 
@@ -155,10 +180,10 @@ impl SessionState {
         self.routines().cursors().save_position(name, &cursor);
         let rows = match direction {
             FetchDirection::Rows(rows) if rows > 0 => {
-                cursor.portal.rows().iter().skip(before).take(count).cloned().collect()
+                (before + 1..=before + count).filter_map(|number| cursor.portal.row(number)).collect()
             }
             FetchDirection::Rows(rows) if rows < 0 => {
-                cursor.portal.rows()[..before.saturating_sub(1)].iter().rev().take(count).cloned().collect()
+                (1..before).rev().take(count).filter_map(|number| cursor.portal.row(number)).collect()
             }
             _ => cursor.current().into_iter().collect(),
         };
@@ -204,7 +229,7 @@ impl Interpreter<'_, '_> {
                 format!("variable \"{}\" must be of type cursor or refcursor", self.instance.code.variables[slot].name);
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
-        let portal = Arc::new(self.open_portal(source).await?);
+        let portal = Arc::new(self.open_portal(source, EmbeddedSqlKind::Cursor).await?);
         let state = self.env.facts.state.clone();
         let mut cursors = state.routines().cursors();
         let number = cursors.opened + 1;

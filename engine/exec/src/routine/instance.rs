@@ -7,10 +7,11 @@ use super::commit::CallProgress;
 use super::cursor::TransactionCursors;
 use super::statement::{BodyStatement, plan};
 use crate::eval::{Env, SessionInfo};
+use crate::state::lists::CursorPosition;
 use crate::state::session::{RoutineState, SessionState};
 use parking_lot::{Mutex, MutexGuard};
 use quorate_planner::binder::{self, BindContext};
-use quorate_planner::catalog::{CatalogReadSet, CatalogView, RoleId, SearchPath};
+use quorate_planner::catalog::{CatalogReadSet, CatalogView, RoleId, SearchPath, TableId};
 use quorate_planner::parser::plpgsql::{EmbeddedSqlId, RoutineCode};
 use quorate_planner::parser::{self, Statement};
 use quorate_planner::plan::{DomainValueRule, RoutineCall};
@@ -47,6 +48,14 @@ impl RoutineState for SessionRoutines {
 
     fn restart_statement(&self) {
         self.cursors().restart_statement();
+    }
+
+    fn cursor_position(&self, name: &str) -> Option<CursorPosition> {
+        self.cursors().position(name)
+    }
+
+    fn tables_in_use(&self) -> Vec<Arc<[TableId]>> {
+        self.cursors().tables_in_use()
     }
 
     fn end_transaction(&self) {

@@ -231,6 +231,7 @@ impl Interpreter<'_, '_> {
 
     pub(super) fn jump(&mut self, to: usize) {
         while self.frame.guards.pop_if(|(steps, _)| !steps.contains(&to)).is_some() {}
+        self.leave_loops(to);
         if to < self.frame.next {
             self.looped.begin(self.instance.code.sql.len());
         }
@@ -291,6 +292,7 @@ impl Interpreter<'_, '_> {
             else {
                 continue;
             };
+            self.leave_loops(handler.start);
             self.roll_back(*savepoint).await?;
             let mut memory = self.env.facts.memory.reserve("the error that a routine handles");
             memory.grow(super::report::size_of_error(&error))?;

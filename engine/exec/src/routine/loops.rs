@@ -4,10 +4,12 @@ use super::assign::{is_row, row_type_of};
 use super::interpreter::Interpreter;
 use super::portal::RoutinePortal;
 use crate::memory::hold::ValueMemoryGuard;
-use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, LoopIteration, Op};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, EmbeddedSqlKind, LoopIteration, Op};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// The rows that PostgreSQL fetches for a loop over a query, at first and later. The loop sees them even if it changes them.
 const LOOP_PREFETCH_ROWS: [usize; 2] = [10, 50];
@@ -17,6 +19,8 @@ const LOOP_PREFETCH_ROWS: [usize; 2] = [10, 50];
 pub(super) struct LoopState {
     items: LoopItems,
     rounds: usize,
+    /// The steps from its head to its end.
+    steps: RangeInclusive<usize>,
     /// The charge for the array of FOREACH.
     _hold: Option<Arc<ValueMemoryGuard>>,
 }
@@ -58,9 +62,14 @@ impl Interpreter<'_, '_> {
                 }
                 LoopItems::Range { next, last, step: if *reverse { -step } else { step } }
             }
-            LoopIteration::Rows(source) | LoopIteration::Cursor(source) => {
-                let prefetches = matches!(iteration, LoopIteration::Rows(_)) && !self.may_end_transaction();
-                LoopItems::Rows { portal: Arc::new(self.open_portal(source).await?), prefetches }
+            LoopIteration::Rows(source) => {
+                let portal = Arc::new(self.open_portal(source, EmbeddedSqlKind::Loop).await?);
+                LoopItems::Rows { portal, prefetches: !self.may_end_transaction() }
+            }
+            LoopIteration::Cursor(slot, source) => {
+                let mut portal = self.open_portal(source, EmbeddedSqlKind::Cursor).await?;
+                portal.loop_cursor = self.env.params[*slot].as_str().map(str::to_owned);
+                LoopItems::Rows { portal: Arc::new(portal), prefetches: false }
             }
             LoopIteration::Elements(array, slice) => {
                 let (value, ty) = self.value(*array).await?;
@@ -68,8 +77,24 @@ impl Interpreter<'_, '_> {
                 foreach_items(value, &ty, *slice)?
             }
         };
-        self.frame.loops[number] = Some(LoopState { items, rounds: 0, _hold: hold });
+        if let LoopItems::Rows { portal, .. } = &items {
+            self.env.facts.state.routines().cursors().add_loop(portal);
+        }
+        let head = self.frame.next;
+        let Op::Next { exit, .. } = self.instance.code.steps[head].op else {
+            return Err(Error::internal("a loop has no head"));
+        };
+        self.frame.loops[number] = Some(LoopState { items, rounds: 0, steps: head..=exit, _hold: hold });
         Ok(())
+    }
+
+    /// Ends the loops that a jump to a step leaves: for an exception, or for EXIT or CONTINUE of an outer label.
+    pub(super) fn leave_loops(&mut self, to: usize) {
+        for running in &mut self.frame.loops {
+            if running.as_ref().is_some_and(|running| !running.steps.contains(&to)) {
+                *running = None;
+            }
+        }
     }
 
     async fn eval_loop_bound(&mut self, id: EmbeddedSqlId, what: &str) -> Result<i64> {
@@ -109,7 +134,8 @@ impl Interpreter<'_, '_> {
         match items {
             LoopItems::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
             LoopItems::Rows { portal, .. } => {
-                let (row, ty) = (portal.rows().get(round).cloned(), portal.ty.clone());
+                let (row, ty) = (portal.row(round + 1), portal.ty.clone());
+                portal.loop_position.store(round + 1, Ordering::Relaxed);
                 let goes_on = row.is_some();
                 *rounds += usize::from(goes_on);
                 // Without any row the targets become NULL; after the last they keep it.
@@ -143,17 +169,8 @@ impl Interpreter<'_, '_> {
 
     /// Fetches the remaining rows of the running loops, which outlive their transaction.
     pub(super) async fn materialize_open_loops(&mut self) -> Result<()> {
-        let is_open = |running: &LoopState| matches!(&running.items, LoopItems::Rows { portal, .. } if portal.needs_fetch(usize::MAX));
-        if !self.frame.loops.iter().flatten().any(is_open) {
-            return Ok(());
-        }
-        let instance = self.instance;
-        for (at, step) in instance.code.steps.iter().enumerate() {
-            let Op::Next { number, exit, .. } = step.op else { continue };
-            if !(at..=exit).contains(&self.frame.next) {
-                // An exception or the EXIT of an outer block has left it.
-                self.frame.loops[number] = None;
-            } else if let Some(LoopState { items: LoopItems::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
+        for number in 0..self.frame.loops.len() {
+            if let Some(LoopState { items: LoopItems::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
                 let portal = portal.clone();
                 self.fill_portal(&portal, usize::MAX).await?;
             }

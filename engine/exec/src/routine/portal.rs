@@ -10,20 +10,27 @@ use crate::eval::{CallTransaction, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
 use crate::run::{PlanRun, RunOutcome};
-use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+use crate::state::lists::{CursorPosition, CursorQuery};
+use parking_lot::Mutex;
 use quorate_txn::{Client, Error as TxnError, RetryReason, Transaction};
 use quorate_types::error::{Error, Result, SqlState, wants_restart};
 use quorate_types::{Type, interrupt};
+use std::sync::atomic::AtomicUsize;
 
 #[derive(quorate_derive::SendSync)]
 pub(super) struct RoutinePortal {
     pub ty: Type,
+    pub query: CursorQuery,
+    /// For a loop over a bound cursor: the cursor's name.
+    pub loop_cursor: Option<String>,
+    /// For a loop: the number of its current row, or 0 before the first.
+    pub loop_position: AtomicUsize,
     /// Only one statement of a session runs at a time, so this lock is never contended.
     state: Mutex<PortalState>,
 }
 
 struct PortalState {
-    /// The rows that are fetched.
+    /// The rows that are fetched, each followed by its keys.
     rows: Vec<Row>,
     rest: UnfetchedRows,
     memory: MemoryCharge,
@@ -43,14 +50,27 @@ pub(super) enum UnfetchedRows {
 }
 
 impl RoutinePortal {
-    pub(super) fn new(ty: Type, StatementResult { mut rows, memory, rest, .. }: StatementResult) -> RoutinePortal {
-        rows.iter_mut().for_each(|row| row.truncate(fields_of(&ty).len()));
-        RoutinePortal { ty, state: Mutex::new(PortalState { rows, rest, memory }) }
+    pub(super) fn new(ty: Type, StatementResult { rows, memory, rest, cursor, .. }: StatementResult) -> RoutinePortal {
+        let state = Mutex::new(PortalState { rows, rest, memory });
+        RoutinePortal { ty, query: cursor, loop_cursor: None, loop_position: AtomicUsize::new(0), state }
     }
 
-    /// The rows that are fetched.
-    pub(super) fn rows(&self) -> MappedMutexGuard<'_, Vec<Row>> {
-        MutexGuard::map(self.state.lock(), |state| &mut state.rows)
+    /// The number of rows that are fetched.
+    pub(super) fn row_count(&self) -> usize {
+        self.state.lock().rows.len()
+    }
+
+    /// The columns of a fetched row. The first one has the number 1.
+    pub(super) fn row(&self, number: usize) -> Option<Row> {
+        let state = self.state.lock();
+        let row = state.rows.get(number.checked_sub(1)?)?;
+        Some(row[..fields_of(&self.ty).len().min(row.len())].to_vec())
+    }
+
+    /// The position on the row of a number, for WHERE CURRENT OF.
+    pub(super) fn position_on(&self, number: usize) -> CursorPosition {
+        let state = self.state.lock();
+        self.query.position_on(number.checked_sub(1).and_then(|at| state.rows.get(at)), fields_of(&self.ty).len())
     }
 
     pub(super) fn charge(&self, bytes: usize) -> Result<()> {
@@ -67,7 +87,7 @@ impl RoutinePortal {
     #[crate::boxed]
     pub(super) async fn fetch_up_to(&self, count: usize, host: &mut CallTransaction<'_>, env: &mut Env) -> Result<()> {
         while self.needs_fetch(count) {
-            let wanted = count - self.rows().len();
+            let wanted = count - self.row_count();
             let mut rest = std::mem::replace(&mut self.state.lock().rest, UnfetchedRows::Taken);
             let fetched = rest.next(wanted, host, env).await;
             let state = &mut *self.state.lock();
@@ -78,7 +98,6 @@ impl RoutinePortal {
                 state.rest = UnfetchedRows::None;
                 break;
             };
-            rows.iter_mut().for_each(|row| row.truncate(fields_of(&self.ty).len()));
             if matches!(rest, UnfetchedRows::Query(_)) {
                 state.memory.charge_rows(&rows)?;
             }

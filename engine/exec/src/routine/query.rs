@@ -142,7 +142,7 @@ impl Interpreter<'_, '_> {
         let sql = &self.instance.code.sql[id];
         match sql.purpose {
             _ if self.instance.call.routine.language == Language::Sql => error,
-            EmbeddedSqlKind::Statement | EmbeddedSqlKind::Cursor => {
+            EmbeddedSqlKind::Statement | EmbeddedSqlKind::Cursor | EmbeddedSqlKind::Loop => {
                 error.with_context(format!("SQL statement \"{}\"", sql.text))
             }
             _ => error.with_context(format!("SQL expression \"{}\"", sql.text.trim_start_matches("SELECT "))),
@@ -224,8 +224,8 @@ impl Interpreter<'_, '_> {
     }
 
     /// Begins the statement of a cursor or loop.
-    pub(super) async fn open_portal(&mut self, source: &RowSource) -> Result<RoutinePortal> {
-        let (planned, done) = self.run_query(source, EmbeddedSqlKind::Cursor, |_| usize::MAX).await?;
+    pub(super) async fn open_portal(&mut self, source: &RowSource, purpose: EmbeddedSqlKind) -> Result<RoutinePortal> {
+        let (planned, done) = self.run_query(source, purpose, |_| usize::MAX).await?;
         let no_rows =
             || Error::new(SqlState::INVALID_CURSOR_DEFINITION, "cannot open a statement without rows as cursor");
         Ok(RoutinePortal::new(planned.row.clone().ok_or_else(no_rows)?, done))

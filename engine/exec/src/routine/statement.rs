@@ -5,6 +5,7 @@ use super::portal::UnfetchedRows;
 use crate::Row;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{catalog_dependencies, closed_table, dependency_ids, lock_tables, table_gates_of_plan};
+use crate::cursor_tables::{enter_cursor_tables, scanned_tables};
 use crate::ddl::{DdlContext, run_ddl};
 use crate::estimate::EstimateEvaluator;
 use crate::eval::step_retry::StepRetry;
@@ -17,6 +18,7 @@ use crate::program::{CalledRoutines, Program};
 use crate::run::{PlanRun, RunOutcome};
 use crate::settings::{Settings, join_list_value};
 use crate::state::deferred::DeferredWork;
+use crate::state::lists::CursorQuery;
 use quorate_net::runtime::box_in_place;
 use quorate_planner::binder::{BindContext, VisibleVariables};
 use quorate_planner::catalog::stored::quote_string_literal;
@@ -71,8 +73,8 @@ pub(super) struct CompiledStatement {
     /// The command as errors name it, if only a volatile routine may run it.
     changes: Option<&'static str>,
     has_tables: bool,
-    /// See [`compile::RoutinePlan::keys`].
-    keys: Vec<(TableId, usize)>,
+    /// For a cursor or loop: the facts about its query that hold for each run.
+    cursor: Option<CursorQuery>,
     /// It is the query of a cursor or loop, and runs as its rows are fetched.
     is_lazy: bool,
     narrowing: Option<Box<PartitionPlans<CompiledStatement>>>,
@@ -82,7 +84,7 @@ impl CompiledStatement {
     /// The form of the statement for the partitions that these values select.
     fn with_pruned_partitions(&self, env: &Env, values: &[Value]) -> Result<&CompiledStatement> {
         let Some(narrowing) = &self.narrowing else { return Ok(self) };
-        let compile = |plan| self.program.plan.room.provide(|| compile_statement(plan, Vec::new(), false));
+        let compile = |plan| self.program.plan.room.provide(|| compile_statement(plan, self.cursor.clone()));
         let copy = narrowing.get((&self.program.plan, &env.facts.catalog), values, compile)?;
         copy.map_or(Ok(self), |copy| copy.with_pruned_partitions(env, values))
     }
@@ -103,6 +105,8 @@ pub(super) struct StatementResult {
     pub memory: MemoryCharge,
     /// For the query of a cursor that locks, in place of `rows`.
     pub rest: UnfetchedRows,
+    /// Empty, unless it is the query of a cursor or loop.
+    pub cursor: CursorQuery,
 }
 
 /// Plans a statement for variables of these types, and checks the rights that it needs.
@@ -131,7 +135,7 @@ pub(super) fn plan(
         let (context, options) =
             (BindContext { sql, parameters: &parameters, ..context }, env.settings.derived().planning);
         let knowledge = EstimateEvaluator::for_session_of(env).into_estimate_inputs();
-        let compile::RoutinePlan { plan, value, keys } =
+        let compile::RoutinePlan { plan, value, keys, locks } =
             compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
         env.facts
             .state
@@ -142,10 +146,12 @@ pub(super) fn plan(
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
-        Ok((
-            BodyStatementKind::Program(compile_statement(plan, keys, matches!(purpose, EmbeddedSqlKind::Cursor))?),
-            value,
-        ))
+        let cursor = matches!(purpose, EmbeddedSqlKind::Cursor | EmbeddedSqlKind::Loop).then(|| CursorQuery {
+            keys: Some(keys.into()),
+            locks,
+            ..CursorQuery::default()
+        });
+        Ok((BodyStatementKind::Program(compile_statement(plan, cursor)?), value))
     })?;
     let plan = if let BodyStatementKind::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
     let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
@@ -197,7 +203,7 @@ fn top_level_only_error(what: &str) -> Error {
     Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
 }
 
-fn compile_statement(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<CompiledStatement> {
+fn compile_statement(plan: Plan, cursor: Option<CursorQuery>) -> Result<CompiledStatement> {
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
     {
         return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, top_level_only_error(plan.tag).message().to_owned()));
@@ -217,8 +223,9 @@ fn compile_statement(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    let is_lazy = is_query && is_cursor && program.locks_lazily();
-    let narrowing = (!is_lazy && keys.is_empty())
+    let cursor = cursor.map(|cursor| CursorQuery { tables: Some(scanned_tables(&program.plan)), ..cursor });
+    let is_lazy = is_query && cursor.is_some() && program.locks_lazily();
+    let narrowing = (!is_lazy && !cursor.as_ref().is_some_and(|cursor| cursor.locks))
         .then(|| program.plan.room.provide(|| PartitionPlans::of(&program.plan)))
         .flatten();
     Ok(CompiledStatement {
@@ -228,7 +235,7 @@ fn compile_statement(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -
         closed,
         changes,
         has_tables,
-        keys,
+        cursor,
         is_lazy,
         narrowing,
     })
@@ -294,6 +301,7 @@ pub(super) async fn run(
         rows: Vec::new(),
         count: 0,
         rest: UnfetchedRows::None,
+        cursor: CursorQuery::default(),
         memory: env.facts.memory.reserve("the rows of a routine"),
     };
     let compiled = match &planned.work {
@@ -323,6 +331,12 @@ pub(super) async fn run(
     if txn.is_changing_catalog() && is_redefined(txn, env, &compiled.program.plan)? {
         run.env_mut().snapshot = None;
     }
+    if let Some(cursor) = &compiled.cursor {
+        done.cursor.clone_from(cursor);
+        if compiled.is_lazy || cursor.locks {
+            done.cursor.tables = Some(enter_cursor_tables(txn, &compiled.program.plan, run.env_mut()).await?);
+        }
+    }
     if compiled.is_lazy {
         txn.resolve_deferred_start().await?;
         txn.pin_snapshot();
@@ -331,6 +345,7 @@ pub(super) async fn run(
         }
         let own = run.env_mut();
         (own.snapshot, own.row_by_row) = (Some(txn.snapshot()), true);
+        done.cursor.snapshot = own.snapshot;
         done.rest = UnfetchedRows::Query(Box::new(run));
         return Ok(done);
     }
@@ -344,9 +359,8 @@ pub(super) async fn run(
     };
     env.swap_state_with(run.env_mut());
     result?;
-    if !compiled.keys.is_empty()
-        && let Some(locked) = LockedRows::of(&compiled.keys, &run)
-    {
+    done.cursor.snapshot = run.env().snapshot;
+    if let Some(locked) = LockedRows::of(&done.cursor, &run) {
         done.rest = UnfetchedRows::Locked(Box::new((std::mem::take(&mut done.rows).into_iter(), locked)));
     }
     nesting::sync_env_with_effects(env).map(|()| done)

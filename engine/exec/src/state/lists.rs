@@ -3,7 +3,8 @@
 use crate::Row;
 use quorate_planner::catalog::{TableId, system};
 use quorate_planner::plan::{Plan, RequiredPrivilege};
-use quorate_types::Type;
+use quorate_txn::StatementSnapshot;
+use quorate_types::{Type, Value};
 use std::sync::Arc;
 
 /// The lists of a session, as a statement that looks at them found them.
@@ -11,6 +12,8 @@ use std::sync::Arc;
 pub struct CursorAndStatementLists {
     pub cursors: Vec<ListedCursor>,
     pub statements: Vec<ListedStatement>,
+    /// The tables of each open cursor and portal.
+    pub tables_in_use: Vec<Arc<[TableId]>>,
 }
 
 /// A cursor of DECLARE, or a named portal of the protocol.
@@ -22,8 +25,35 @@ pub struct ListedCursor {
     pub is_scrollable: bool,
     /// In microseconds since 2000.
     pub created: i64,
-    /// The tables that its rows come from, each with the primary key of the current row if it is on one.
-    pub keys: Vec<(TableId, Option<Row>)>,
+    pub position: CursorPosition,
+}
+
+/// The facts about the query of an open cursor that later statements need.
+#[derive(Clone, Debug, Default)]
+pub struct CursorQuery {
+    /// The tables that it scans, which its session must not alter, truncate or drop.
+    pub tables: Option<Arc<[TableId]>>,
+    /// The tables whose primary keys follow the columns in each row, with the width of each key.
+    pub keys: Option<Arc<[(TableId, usize)]>>,
+    /// Whether it locks the rows of those keys.
+    pub locks: bool,
+    /// The state that it reads.
+    pub snapshot: Option<StatementSnapshot>,
+}
+
+/// A cursor as WHERE CURRENT OF sees it.
+#[derive(Clone, Debug, Default)]
+pub struct CursorPosition {
+    pub query: CursorQuery,
+    /// The keys of the current row, one after the other; `None` if the cursor is on no row.
+    pub row_keys: Option<Row>,
+}
+
+impl CursorQuery {
+    /// The position on a row of the query, whose first `width` values are its columns.
+    pub fn position_on(&self, row: Option<&Row>, width: usize) -> CursorPosition {
+        CursorPosition { query: self.clone(), row_keys: row.and_then(|row| row.get(width..)).map(<[Value]>::to_vec) }
+    }
 }
 
 /// A statement of PREPARE, or a named one of the protocol.

@@ -2,7 +2,9 @@
 
 use crate::cells::SessionVectorNotes;
 use crate::monitor::{SessionActivity, SlotLockGuard};
+use crate::state::lists::CursorPosition;
 use crate::statistics::SessionStatistics;
+use quorate_planner::catalog::TableId;
 use quorate_txn::{Client, SessionLocks, TxnId};
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -34,7 +36,7 @@ pub struct SessionState {
 }
 
 /// The routines' part of a session. It holds running statements, so its type is defined above them, in `routine`. The layers below
-/// only keep its cursors in step with the transaction.
+/// only look at its cursors, and keep them in step with the transaction.
 pub trait RoutineState: Any + Send + Sync {
     /// A position among the cursors that routines open.
     fn cursor_mark(&self) -> u64;
@@ -44,6 +46,10 @@ pub trait RoutineState: Any + Send + Sync {
     fn begin_statement(&self) -> bool;
     /// Returns to the cursors that [`RoutineState::begin_statement`] has remembered.
     fn restart_statement(&self);
+    /// The position of a cursor, or of a loop over it.
+    fn cursor_position(&self, name: &str) -> Option<CursorPosition>;
+    /// The tables of each open cursor, and of each running loop over a query.
+    fn tables_in_use(&self) -> Vec<Arc<[TableId]>>;
     /// Closes all cursors.
     fn end_transaction(&self);
 }

@@ -6,9 +6,12 @@
 //!     WITH HOLD            the rest at COMMIT      CLOSE, or a rollback of its DECLARE
 //!   portal       Bind      when they are fetched   as a cursor; outside a block, with Sync
 //! ```
-//! `scroll.rs` keeps a cursor's position, and the rows that it needs to go back.
+//! `query.rs` opens the query of either. `scroll.rs` keeps a cursor's position, and the rows that it needs to go back.
 
+mod query;
 mod scroll;
+
+pub(super) use query::CursorRows;
 
 use super::cancel::run_with_cancel_and_timeout;
 use super::statement::declared::{DeclaredTypes, declared_types_of};
@@ -17,8 +20,7 @@ use super::statement::prepared::describe_columns;
 use super::{ColumnDesc, CommandTag, Prepared, Row, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
-use quorate_exec::{ListedCursor, LockedRows, PlanRun, Program, wall_to_pg};
-use quorate_planner::catalog::TableId;
+use quorate_exec::{CursorQuery, ListedCursor, wall_to_pg};
 use quorate_planner::parser::FetchDirection;
 use quorate_planner::plan::DeclaredCursor;
 use quorate_types::Value;
@@ -49,13 +51,13 @@ pub(super) struct SqlCursor {
     origin: CursorOrigin,
     columns: Option<Arc<[ColumnDesc]>>,
     declared: DeclaredTypes,
-    /// The tables whose keys follow the columns in each row, with the width of each key.
-    keys: Vec<(TableId, usize)>,
+    /// Empty before a portal has begun, and once a cursor is held.
+    query: CursorQuery,
     /// The cursor's serial number among the streams and savepoints of the session.
     number: u64,
     statement: Arc<str>,
     created: i64,
-    /// The charge for the cursor itself and its parameters. Its operators and its plan have their own.
+    /// The charge for the cursor itself, and for the parameters of a portal. A running query has its own.
     memory: quorate_exec::MemoryCharge,
 }
 
@@ -75,15 +77,13 @@ impl SqlCursor {
 
     /// The cursor as `pg_cursors` and WHERE CURRENT OF see it.
     pub(super) fn to_listed_cursor(&self, name: &str) -> ListedCursor {
-        let mut rest = self.scroll.current().and_then(|row| row.get(self.column_count()..));
-        let mut key = |width: usize| Some(rest.as_mut()?.split_off(..width)?.to_vec());
         ListedCursor {
             name: name.to_owned(),
             statement: self.statement.clone(),
             is_holdable: matches!(self.origin, CursorOrigin::ToHold | CursorOrigin::Held),
             is_scrollable: self.scroll.can_go_back(),
             created: self.created,
-            keys: self.keys.iter().map(|(table, width)| (*table, key(*width))).collect(),
+            position: self.query.position_on(self.scroll.current(), self.column_count()),
         }
     }
 }
@@ -100,11 +100,11 @@ impl Session {
         Ok(SqlCursor {
             memory,
             progress: Mutex::new(CursorProgress::Taken),
-            scroll: ScrollBuffer::new(self, Some(false), None),
+            scroll: ScrollBuffer::new(self, Some(false)),
             origin,
             columns: None,
             declared: None,
-            keys: Vec::new(),
+            query: CursorQuery::default(),
             number: self.streams,
             statement,
             created: wall_to_pg(self.gateway.runtime.wall_clock_micros()),
@@ -118,25 +118,19 @@ impl Session {
         sql: Arc<str>,
         params: &[Value],
     ) -> Result<(), Error> {
-        let DeclaredCursor { name, hold, scroll, keys, locks, plan } = declare;
+        let DeclaredCursor { name, hold, scroll, plan, .. } = declare;
         if !hold && self.block.as_ref().is_none_or(|block| block.alone) {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
         }
-        let mut cursor =
-            self.new_cursor(name, if *hold { CursorOrigin::ToHold } else { CursorOrigin::Declared }, sql)?;
-        let program = Arc::new(Program::new(plan.clone())?);
-        cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
-        let mut run = PlanRun::new(program, self.env_with_snapshot(params.to_vec())?);
-        run.env_mut().row_by_row = true;
-        let locked = if *locks { LockedRows::of(keys, &run) } else { None };
-        let stream = self.register_cursor_stream(Box::new(run)).await?;
+        let cursor = self.new_cursor(name, if *hold { CursorOrigin::ToHold } else { CursorOrigin::Declared }, sql)?;
+        let execution = self.open_query(declare, params, 0).await?;
         let cursor = SqlCursor {
-            progress: Mutex::new(CursorProgress::Running(Box::new(Execution::from_stream(None, stream)))),
-            scroll: ScrollBuffer::new(self, *scroll, locked),
+            query: execution.cursor.as_ref().map(|rows| rows.query.clone()).unwrap_or_default(),
+            progress: Mutex::new(CursorProgress::Running(Box::new(execution))),
+            scroll: ScrollBuffer::new(self, *scroll),
             columns: plan.columns.as_deref().map(describe_columns),
             declared: declared_types_of(plan.columns.as_deref()),
-            keys: keys.clone(),
             ..cursor
         };
         self.cursors.insert(name.clone(), cursor);
@@ -272,7 +266,7 @@ impl Session {
             false => error,
         })?;
         *cursor.progress.get_mut() = CursorProgress::Running(source);
-        cursor.keys.clear();
+        cursor.query = CursorQuery::default();
         self.cursors.insert(name, cursor);
         Ok(())
     }

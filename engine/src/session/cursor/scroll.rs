@@ -11,7 +11,7 @@
 use crate::error::{Error, SqlState};
 use crate::session::statement::execution::Execution;
 use crate::session::{Row, Session};
-use quorate_exec::{LockedRows, MemoryCharge};
+use quorate_exec::MemoryCharge;
 use quorate_planner::parser::FetchDirection;
 
 /// The number of rows that are read at a time.
@@ -31,7 +31,6 @@ pub(super) struct ScrollBuffer {
     keeps: usize,
     position: usize,
     is_exhausted: bool,
-    locked: Option<LockedRows>,
 }
 
 /// The rows that one FETCH or MOVE has passed.
@@ -59,7 +58,7 @@ impl TraversedRows {
 
 impl ScrollBuffer {
     /// `scroll`: whether DECLARE said SCROLL or NO SCROLL.
-    pub fn new(session: &Session, scroll: Option<bool>, locked: Option<LockedRows>) -> ScrollBuffer {
+    pub fn new(session: &Session, scroll: Option<bool>) -> ScrollBuffer {
         let keeps = scroll.map_or(MAX_ROWS_WITHOUT_SCROLL, |scroll| if scroll { usize::MAX } else { 0 });
         ScrollBuffer {
             kept: Vec::new(),
@@ -68,7 +67,6 @@ impl ScrollBuffer {
             keeps,
             position: 0,
             is_exhausted: false,
-            locked,
         }
     }
 
@@ -109,16 +107,9 @@ impl ScrollBuffer {
         source: &mut Execution,
         count: usize,
     ) -> Result<(), Error> {
-        session.hint_fetch_count(source, count.min(BATCH_ROWS));
         let fetch = session.fetch(source, count.min(BATCH_ROWS)).await?;
         self.memory.charge_rows(&fetch.rows)?;
-        let txn = session.block.as_ref().and_then(|block| block.txn.as_ref());
-        for row in fetch.rows {
-            match (&self.locked, txn) {
-                (Some(locked), Some(txn)) if locked.are_changed(txn, &row)? => {}
-                _ => self.kept.push(row),
-            }
-        }
+        self.kept.extend(fetch.rows);
         self.is_exhausted = fetch.done;
         Ok(())
     }

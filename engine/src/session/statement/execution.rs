@@ -12,6 +12,7 @@ use crate::error::{Error, SqlState};
 use crate::session::admin::explain::PendingExplain;
 use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::copy::out::CopyOut;
+use crate::session::cursor::CursorRows;
 use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, DeclaredTypes, Fetch, Row, Session};
 use crate::sql::types::Value;
@@ -58,6 +59,8 @@ pub struct Execution {
     mode: ExecuteMode,
     copy_in: Option<Box<CopyIn>>,
     pub(in crate::session) copy_out: Option<Box<CopyOut>>,
+    /// Set for a query that was opened as a cursor.
+    pub(in crate::session) cursor: Option<Box<CursorRows>>,
 }
 
 impl Execution {
@@ -74,6 +77,7 @@ impl Execution {
             mode: ExecuteMode::Autocommit,
             copy_in: None,
             copy_out: None,
+            cursor: None,
         }
     }
 
@@ -87,15 +91,10 @@ impl Execution {
         Execution { memory: Some(Box::new(memory)), ..self }
     }
 
-    /// A query that is still running in the open transaction.
-    pub(in crate::session) fn from_stream(columns: Option<Arc<[ColumnDesc]>>, stream: u64) -> Execution {
-        let execution = Execution::with_rows(CommandTag::counted("SELECT", 0), columns, Vec::new());
-        Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, ..execution }
-    }
-
-    /// The number of rows that are computed and not fetched.
-    pub(super) fn ready_row_count(&self) -> usize {
-        self.ready.len()
+    /// The query of a cursor, which runs in the open transaction.
+    pub(in crate::session) fn of_cursor(stream: u64, rows: CursorRows) -> Execution {
+        let execution = Execution::done(CommandTag::counted("SELECT", 0));
+        Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, cursor: Some(Box::new(rows)), ..execution }
     }
 
     /// Takes all rows, if they are still in their stored form. No fetch is needed then.
@@ -147,6 +146,8 @@ pub(in crate::session) enum AttemptResult {
     Undecoded(CommandTag, UndecodedRows),
     /// The first rows; more follow.
     Streaming(Box<PlanRun>, Vec<Row>),
+    /// The query of a portal, opened as a cursor.
+    Opened(Box<Execution>),
     /// COPY FROM STDIN wants data.
     CopyIn(Box<PlanRun>),
     /// An EXPLAIN, whose rows tell of its commit too.
@@ -347,6 +348,7 @@ impl Session {
                 let stream = Some(self.register_stream(run, self.time_left()));
                 Execution { stream, mode, ..Execution::with_rows(tag, columns, rows) }
             }
+            AttemptResult::Opened(execution) => Execution { columns, ..*execution },
             AttemptResult::CopyIn(run) => {
                 let tag = CommandTag::counted("COPY", 0);
                 let copy_in = self.begin_copy(run, mode, self.time_left()).map(Box::new);
@@ -367,6 +369,9 @@ impl Session {
         let wanted = if max_rows == 0 { 1 } else { max_rows };
         if let Some(stream) = execution.stream {
             execution.memory = None;
+            if execution.cursor.is_some() {
+                self.hint_fetch_count(stream, wanted.saturating_sub(execution.ready.len()));
+            }
             while execution.ready.len() < wanted && execution.stream.is_some() {
                 self.fetch_more(execution)
                     .await
@@ -389,6 +394,9 @@ impl Session {
         } else {
             execution.ready.drain(..max_rows).collect()
         };
+        if let Some(cursor) = &execution.cursor {
+            rows = cursor.keep_unchanged(self.block.as_ref().and_then(|block| block.txn.as_ref()), rows)?;
+        }
         self.export_named_type_values(&execution.declared, &mut rows)?;
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
     }

@@ -64,11 +64,13 @@ impl Session {
         self.prepared.remove(name);
     }
 
-    /// The cursors and statements that a plan may look at: in their views, or by WHERE CURRENT OF.
+    /// The cursors and statements that a plan may look at: in their views, by WHERE CURRENT OF, or before DDL.
     pub(super) fn session_lists_for(&self, planned: &CachedPlan) -> Option<Arc<CursorAndStatementLists>> {
-        if !planned.reads_lists && (self.cursors.is_empty() || planned.program.plan.write_command_name().is_none()) {
-            return None;
-        }
+        let may_write = || planned.program.plan.write_command_name().is_some() || planned.program.calls_routine();
+        (planned.reads_lists || self.has_open_queries() && may_write()).then(|| self.session_lists(planned.reads_lists))
+    }
+
+    pub(in crate::session) fn session_lists(&self, with_statements: bool) -> Arc<CursorAndStatementLists> {
         let listed = |(name, named): (&String, &NamedStatement)| ListedStatement {
             name: name.clone(),
             statement: named.prepared.sql.clone(),
@@ -76,8 +78,8 @@ impl Session {
             parameters: named.prepared.parameters.clone(),
             from_sql: named.from_sql,
         };
-        let statements = if planned.reads_lists { self.prepared.iter().map(listed).collect() } else { Vec::new() };
+        let statements = if with_statements { self.prepared.iter().map(listed).collect() } else { Vec::new() };
         let cursors = self.cursors.iter().map(|(name, cursor)| cursor.to_listed_cursor(name)).collect();
-        Some(Arc::new(CursorAndStatementLists { cursors, statements }))
+        Arc::new(CursorAndStatementLists { cursors, statements, tables_in_use: self.tables_in_use() })
     }
 }

@@ -24,7 +24,7 @@ use quorate_exec::{CursorAndStatementLists, Program};
 use quorate_planner::binder::BindContext;
 use quorate_planner::catalog::{CatalogReadSet, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
-use quorate_planner::plan::{OutputColumn, PartitionPlans, Plan};
+use quorate_planner::plan::{OutputColumn, PartitionPlans, Plan, PlanBody};
 use quorate_planner::{compile, optimizer};
 use quorate_txn::{Isolation, ObjectLockGate};
 use quorate_types::{Type, Value, stable};
@@ -68,6 +68,17 @@ pub struct Prepared {
     pub(in crate::session) plans: Mutex<Vec<Arc<CachedPlan>>>,
     /// For an EXPLAIN: the statement whose plans it shows.
     pub(super) explains: Option<Arc<Prepared>>,
+    /// Set if it is a query that a cursor could run.
+    pub(crate) query: Option<QueryKind>,
+}
+
+/// The difference that it makes to a query whether its rows are fetched at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum QueryKind {
+    /// It locks no rows, or only that of one key.
+    Plain,
+    /// It must lock its rows as they are fetched.
+    Locking,
 }
 
 /// A plan with the conditions that it was made for.
@@ -128,6 +139,7 @@ impl Prepared {
             analysed: (Weak::new(), None),
             plans: Mutex::default(),
             explains: None,
+            query: None,
         }
     }
 
@@ -283,6 +295,22 @@ impl Session {
         Arc::new(Prepared { declared, ..Prepared::for_session_command(sql, statement, columns) })
     }
 
+    /// The DECLARE that opens a prepared query for a portal. Its execution has the rows of the query.
+    pub(crate) fn declaration_for_portal(&self, query: &Prepared) -> Arc<Prepared> {
+        let Statement { start, end, as_of, room, .. } = query.statement;
+        let statement = Box::new(room.provide(|| query.statement.clone()));
+        let mut declare = Statement::empty();
+        declare.kind = StatementKind::Declare { name: String::new(), hold: false, scroll: Some(false), statement };
+        (declare.start, declare.end, declare.as_of, declare.room) = (start, end, as_of, room);
+        Arc::new(Prepared {
+            param_types: query.param_types.clone(),
+            parameters: query.parameters.clone(),
+            declared: query.declared.clone(),
+            number: self.gateway.plans.next_statement_number(),
+            ..Prepared::for_session_command(query.sql.clone(), declare, query.columns.clone())
+        })
+    }
+
     /// Describes an EXECUTE or FETCH again, since its name may refer to another statement or cursor by now.
     pub(crate) fn redescribe_session_command(&self, prepared: &Prepared) -> Option<Arc<Prepared>> {
         matches!(prepared.statement.kind, StatementKind::Execute { .. } | StatementKind::Fetch { .. })
@@ -297,7 +325,15 @@ impl Session {
         let ParsedStatement { sql, statement, given, literals } = text;
         let parameters = plan.parameters.clone();
         let planned = self.make_cached_plan(plan, basis)?;
+        let program = &planned.program;
+        let query = match program.plan.body {
+            PlanBody::Query(_) if statement.kind.is_utility() => None,
+            PlanBody::Query(_) if program.lock().is_some() && !program.is_point_query() => Some(QueryKind::Locking),
+            PlanBody::Query(_) => Some(QueryKind::Plain),
+            _ => None,
+        };
         Ok(Arc::new(Prepared {
+            query,
             param_types: parameters.iter().map(Type::outward).collect(),
             parameters,
             declared: planned.declared.clone(),

@@ -48,6 +48,9 @@ impl Session {
                 Ok(AttemptResult::Finished(tag, Vec::new()))
             }
             PlanBody::Explain { options, plan } => self.explain(plan, *options, params).await,
+            PlanBody::Declare(cursor) if cursor.name.is_empty() => {
+                Ok(AttemptResult::Opened(Box::new(self.open_portal_query(cursor, params).await?)))
+            }
             PlanBody::Declare(cursor) => {
                 self.declare(cursor, self.job.statement(), params).await?;
                 Ok(AttemptResult::Finished(CommandTag::new(planned.program.plan.tag), Vec::new()))

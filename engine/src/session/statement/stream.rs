@@ -16,8 +16,10 @@ use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::{Execution, Row, Session};
 use parking_lot::Mutex;
 use quorate_exec::{PlanRun, RunOutcome};
+use quorate_planner::catalog::TableId;
 use quorate_storage::Feature;
 use quorate_txn::Isolation;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A running statement. Its transaction owns it, and ends it.
@@ -29,22 +31,37 @@ pub(in crate::session) struct RowStream {
     ahead: Vec<Row>,
     /// The stream's result, if it ended while it was read ahead.
     end: Option<Result<(), Error>>,
+    /// For a cursor or portal: the tables that it reads.
+    pub(in crate::session) tables: Option<Arc<[TableId]>>,
 }
 
 impl Session {
     /// Keeps a run to be continued later, and returns its number.
     pub(super) fn register_stream(&mut self, run: Box<PlanRun>, left: Option<Duration>) -> u64 {
         self.streams += 1;
-        self.put_stream(self.streams, RowStream { run, left, ahead: Vec::new(), end: None });
+        self.put_stream(self.streams, RowStream { run, left, ahead: Vec::new(), end: None, tables: None });
         self.streams
     }
 
-    /// As [`Session::register_stream`], for a cursor that has not begun.
-    pub(in crate::session) async fn register_cursor_stream(&mut self, mut run: Box<PlanRun>) -> Result<u64, Error> {
+    /// As [`Session::register_stream`], for a cursor that has not begun. It computes up to `first_rows` rows now, while a conflict can
+    /// still restart the statement that opens it.
+    pub(in crate::session) async fn register_cursor_stream(
+        &mut self,
+        mut run: Box<PlanRun>,
+        tables: Option<Arc<[TableId]>>,
+        first_rows: usize,
+    ) -> Result<u64, Error> {
         let mut ahead = Vec::new();
-        let end = self.prefetch_locked_rows(&mut run, &mut ahead).await?.then_some(Ok(()));
+        let mut is_over = self.prefetch_locked_rows(&mut run, &mut ahead).await?;
+        if first_rows > 0 && ahead.is_empty() && !is_over {
+            run.set_cursor_fetch_count(first_rows);
+            match self.pull_rows(&mut run).await? {
+                RunOutcome::Rows(rows) => ahead = rows,
+                RunOutcome::Done => is_over = true,
+            }
+        }
         self.streams += 1;
-        self.put_stream(self.streams, RowStream { run, left: None, ahead, end });
+        self.put_stream(self.streams, RowStream { run, left: None, ahead, end: is_over.then_some(Ok(())), tables });
         Ok(self.streams)
     }
 
@@ -77,10 +94,9 @@ impl Session {
     }
 
     /// Tells the query of a cursor that `count` more rows are about to be fetched.
-    pub(in crate::session) fn hint_fetch_count(&mut self, execution: &Execution, count: usize) {
-        let stream = execution.stream.and_then(|number| self.block.as_mut()?.streams.get_mut(&number));
-        if let Some(stream) = stream {
-            stream.get_mut().run.set_cursor_fetch_count(count.saturating_sub(execution.ready_row_count()));
+    pub(super) fn hint_fetch_count(&mut self, number: u64, count: usize) {
+        if let Some(stream) = self.block.as_mut().and_then(|block| block.streams.get_mut(&number)).map(Mutex::get_mut) {
+            stream.run.set_cursor_fetch_count(count.saturating_sub(stream.ahead.len()));
         }
     }
 

@@ -10,7 +10,7 @@
 
 use super::commit_trace::LastCommit;
 use super::retry_hint::with_retry_hint;
-use super::savepoint::Savepoint;
+use super::savepoint::{Savepoint, is_write_conflict};
 use crate::error::{Error, SqlState};
 use crate::session::statement::execution::failed_transaction_error;
 use crate::session::statement::stream::RowStream;
@@ -38,6 +38,8 @@ pub struct TransactionBlock {
     pub failed: bool,
     /// It has failed outside of a running statement, and still has the locks that the failure releases.
     owes_unlock: bool,
+    /// The attempt has gone on from a savepoint after a write conflict.
+    pub(super) has_write_conflict: bool,
     /// The isolation level.
     pub isolation: Isolation,
     /// READ COMMITTED was asked for as READ UNCOMMITTED, and is shown so.
@@ -80,7 +82,7 @@ pub struct TransactionBlock {
     pub statements: u64,
     /// The age kept from an aborted attempt.
     pub start: Option<TxnAge>,
-    /// Statements whose rows are not all fetched, by number. The mutex is never locked; it makes the session `Sync`,
+    /// Statements whose rows are not all fetched, by number. The mutex is never contended; it makes the session `Sync`,
     /// which expressions are not.
     pub(in crate::session) streams: BTreeMap<u64, Mutex<RowStream>>,
     pub(super) savepoints: Vec<Savepoint>,
@@ -137,6 +139,7 @@ impl Session {
             alone: false,
             failed: false,
             owes_unlock: false,
+            has_write_conflict: false,
             isolation: isolation_of(level),
             is_named_uncommitted: level == IsolationLevel::ReadUncommitted,
             read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
@@ -174,6 +177,7 @@ impl Session {
         }
         block.view = None;
         (block.overlay, block.has_queried, block.is_behind) = (false, false, false);
+        block.has_write_conflict = false;
         block.unguarded.clear();
         block.streams.clear();
         self.deferred.discard_checks();
@@ -223,6 +227,7 @@ impl Session {
             txn.unlock_since(mark).await;
             // The client learns something about the reads, so the transaction can no longer be restarted silently.
             block.statements += 1;
+            block.has_write_conflict |= is_write_conflict(error);
             return self.state.keeper.release_unneeded_locks().await;
         }
         self.abort_attempt().await;

@@ -5,7 +5,7 @@ use crate::session::{CommandTag, Session};
 use quorate_exec::MemoryCharge;
 use quorate_exec::settings::Settings;
 use quorate_planner::catalog::CatalogView;
-use quorate_txn::WriteMark;
+use quorate_txn::{Error as TxnError, RetryReason, WriteMark};
 use std::sync::Arc;
 
 pub(in crate::session) struct Savepoint {
@@ -32,11 +32,17 @@ pub(in crate::session) struct Savepoint {
 }
 
 impl Savepoint {
-    /// Whether the attempt can go on from here after an error. The victim of a deadlock has only been refused a lock; it starts a new
-    /// attempt only if that loses nothing.
+    /// Whether the attempt can go on from here after an error. The victim of a deadlock or of a write conflict has only been refused
+    /// a row; it starts a new attempt only if that loses nothing. After any other conflict it could not commit a write.
     pub(super) fn is_usable_after(&self, error: &Error) -> bool {
-        !error.is_retryable() || error.is(SqlState::DEADLOCK_DETECTED) && !self.first
+        !error.is_retryable() || (error.is(SqlState::DEADLOCK_DETECTED) || is_write_conflict(error)) && !self.first
     }
+}
+
+/// Whether a statement at REPEATABLE READ has met a row that is newer than its snapshot.
+pub(super) fn is_write_conflict(error: &Error) -> bool {
+    let source = std::error::Error::source(error).and_then(|source| source.downcast_ref());
+    matches!(source, Some(TxnError::Retry(RetryReason::WriteConflict { .. })))
 }
 
 impl Session {
@@ -91,6 +97,10 @@ impl Session {
     pub(in crate::session) async fn rollback_to(&mut self, name: &str) -> Result<CommandTag, Error> {
         self.require_transaction_block("ROLLBACK TO SAVEPOINT")?;
         let place = self.find_savepoint(name)?;
+        // A client that repeats all its work would meet the same conflict at the same snapshot.
+        if self.block.as_ref().is_some_and(|block| block.has_write_conflict && block.savepoints[place].first) {
+            self.abort_attempt().await;
+        }
         let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
         let savepoint = &block.savepoints[place];
         let (first, mark, settings) = (savepoint.first, savepoint.mark, savepoint.settings.clone());

@@ -112,8 +112,10 @@ pub struct EmbeddedSql {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EmbeddedSqlKind {
     Statement,
-    /// The query of a cursor or of a FOR loop.
+    /// The query of a cursor, whose rows WHERE CURRENT OF may ask for.
     Cursor,
+    /// The query of a FOR loop that names no cursor.
+    Loop,
     Expression,
     /// `SELECT a[i], (value)` stands for the variable `a` after `a[i] := value`.
     Part,
@@ -171,8 +173,8 @@ pub enum LoopIteration {
         reverse: bool,
     },
     Rows(RowSource),
-    /// The query of a bound cursor.
-    Cursor(RowSource),
+    /// A bound cursor: the slot of its name, and its query.
+    Cursor(usize, RowSource),
     /// FOREACH, with the dimensions of each slice.
     Elements(EmbeddedSqlId, usize),
 }

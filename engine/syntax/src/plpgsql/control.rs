@@ -142,7 +142,7 @@ impl BodyParser<'_> {
     fn parse_iteration(&mut self) -> Result<(LoopIteration, Option<VariableType>)> {
         if self.is_word_at(0, "execute") {
             self.place.1 = "at FOR over EXECUTE statement";
-            return Ok((LoopIteration::Rows(self.parse_cursor_source(&["loop"])?), None));
+            return Ok((LoopIteration::Rows(self.parse_cursor_source(&["loop"], EmbeddedSqlKind::Loop)?), None));
         }
         let cursor = self
             .code
@@ -152,7 +152,7 @@ impl BodyParser<'_> {
             self.place.1 = "at FOR over cursor";
             self.take_variable();
             return Ok((
-                LoopIteration::Cursor(RowSource::Static(self.parse_bound_cursor_query(slot)?)),
+                LoopIteration::Cursor(slot, RowSource::Static(self.parse_bound_cursor_query(slot)?)),
                 Some(VariableType::Record),
             ));
         }
@@ -164,7 +164,7 @@ impl BodyParser<'_> {
             self.place.1 = "at FOR over SELECT rows";
             return match reverse {
                 true => Err(syntax_error("cannot specify REVERSE in query FOR loop")),
-                false => Ok((LoopIteration::Rows(self.parse_cursor_source(&["loop"])?), None)),
+                false => Ok((LoopIteration::Rows(self.parse_cursor_source(&["loop"], EmbeddedSqlKind::Loop)?), None)),
             };
         }
         self.place.1 = "at FOR with integer loop variable";

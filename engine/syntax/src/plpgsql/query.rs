@@ -107,10 +107,10 @@ impl BodyParser<'_> {
     }
 
     /// Like [`BodyParser::parse_row_source`], for rows that are fetched later.
-    pub(super) fn parse_cursor_source(&mut self, ends: &[&str]) -> Result<RowSource> {
+    pub(super) fn parse_cursor_source(&mut self, ends: &[&str], purpose: EmbeddedSqlKind) -> Result<RowSource> {
         let source = self.parse_row_source(ends)?;
         if let RowSource::Static(query) = source {
-            self.code.sql[query].purpose = EmbeddedSqlKind::Cursor;
+            self.code.sql[query].purpose = purpose;
         }
         Ok(source)
     }
@@ -152,7 +152,7 @@ impl BodyParser<'_> {
             self.eat("no scroll");
         }
         self.expect("for")?;
-        Ok(Op::Open(slot, self.parse_cursor_source(&[";"])?))
+        Ok(Op::Open(slot, self.parse_cursor_source(&[";"], EmbeddedSqlKind::Cursor)?))
     }
 
     /// The query that a cursor was declared with, after the steps that assign its arguments.

@@ -144,7 +144,7 @@ pub enum StatementKind {
     },
     /// DECLARE: a query whose rows are fetched later.
     Declare {
-        /// The cursor.
+        /// The cursor; empty for the query of a portal, which the listener names.
         name: String,
         /// WITH HOLD: it outlives its transaction.
         hold: bool,

@@ -1,5 +1,6 @@
 //! A session on either server, and its replies.
 
+use super::step::PortalStep;
 use crate::differ::answer::{Answer, Column, Row};
 use crate::wire::{FIRST_USER_OID, Socket, field};
 use futures::FutureExt;
@@ -108,7 +109,14 @@ impl Connection {
 
 async fn query(socket: &mut Socket, text: &str, reply: &mut Reply) -> io::Result<()> {
     let (sql, data) = text.split_once('\n').filter(|_| text.starts_with("COPY")).unwrap_or((text, ""));
-    socket.send_query(sql)?;
+    match PortalStep::parse(sql) {
+        None => socket.send_query(sql)?,
+        Some(PortalStep { name, sql, max_rows }) => {
+            sql.map_or(Ok(()), |sql| socket.send_bind(name, sql))?;
+            max_rows.map_or(Ok(()), |max_rows| socket.send_execute(name, max_rows))?;
+            socket.send_sync();
+        }
+    }
     loop {
         match (socket.next().await?, &mut reply.answer) {
             (Message::RowDescription(body), answer) => {
@@ -128,6 +136,7 @@ async fn query(socket: &mut Socket, text: &str, reply: &mut Reply) -> io::Result
                     *count = reply.tag.rsplit(' ').next().and_then(|last| last.parse().ok()).unwrap_or(0);
                 }
             }
+            (Message::PortalSuspended, _) => "suspended".clone_into(&mut reply.tag),
             (Message::NoticeResponse(body), _) => {
                 reply.log.extend(field(body.fields(), b'M')?.strip_prefix("log ").map(str::to_owned));
             }

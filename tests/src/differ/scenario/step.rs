@@ -5,8 +5,11 @@
 //!   /* 2 */ DELETE FROM t1;                 of the second
 //!   /* Quorate */ SHOW NODES;               a statement that PostgreSQL lacks, and that changes no row
 //!   -- check rows                           a check, with its argument if it has one
+//!   PORTAL p AS SELECT 1;                   Parse, Bind and Sync
+//!   PORTAL p FETCH 2;                       Execute for so many rows, or for all if that is 0
+//!   PORTAL p FETCH 2 AS SELECT 1;           both, without a Sync between them
 //! ```
-//! A script of one session also runs in `psql`, which passes over the checks.
+//! A script of one session without portals also runs in `psql`, which passes over the checks.
 
 use std::fmt;
 
@@ -119,6 +122,26 @@ impl fmt::Display for Step {
     }
 }
 
+/// The messages of the extended protocol that a step sends.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct PortalStep<'a> {
+    pub name: &'a str,
+    /// The statement to bind.
+    pub sql: Option<&'a str>,
+    /// The limit of the Execute, if there is one.
+    pub max_rows: Option<i32>,
+}
+
+impl PortalStep<'_> {
+    /// Reads the text of a step; `None` for a statement of SQL.
+    pub(super) fn parse(text: &str) -> Option<PortalStep<'_>> {
+        let text = text.strip_prefix("PORTAL ")?;
+        let (head, sql) = text.split_once(" AS ").map_or((text, None), |(head, sql)| (head, Some(sql)));
+        let (name, rows) = head.split_once(" FETCH ").unwrap_or((head, ""));
+        Some(PortalStep { name, sql, max_rows: rows.parse().ok() })
+    }
+}
+
 /// Whether a statement begins with one of these words.
 pub(super) fn begins(sql: &str, words: &[&str]) -> bool {
     words.iter().any(|word| sql.starts_with(word))
@@ -132,6 +155,15 @@ pub(super) fn is_open_after(was_open: bool, sql: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_portal_is_bound_or_executed_or_both() {
+        let step = |sql, max_rows| Some(PortalStep { name: "p", sql, max_rows });
+        assert_eq!(PortalStep::parse("PORTAL p AS SELECT 1 AS a"), step(Some("SELECT 1 AS a"), None));
+        assert_eq!(PortalStep::parse("PORTAL p FETCH 0"), step(None, Some(0)));
+        assert_eq!(PortalStep::parse("PORTAL p FETCH 2 AS TABLE t"), step(Some("TABLE t"), Some(2)));
+        assert_eq!(PortalStep::parse("FETCH 2 FROM p"), None);
+    }
 
     #[test]
     fn a_printed_story_is_read_back() {

@@ -1,4 +1,4 @@
-//! Portals beside cursors, statements that fail to parse, COPY that waits, and texts in other encodings.
+//! Portals beside cursors and later statements, statements that fail to parse, COPY that waits, and texts in other encodings.
 
 use super::raw::{Raw, message, query, run};
 use super::*;
@@ -109,5 +109,99 @@ async fn a_transaction_sees_the_snapshot_that_another_exports() {
     other.batch_execute(&import).await.unwrap();
     other.batch_execute("INSERT INTO t SELECT max(a) + 10 FROM t; COMMIT").await.unwrap();
     assert_eq!(other.query_one("SELECT max(a) FROM t", &[]).await.unwrap().get::<_, i32>(0), 11);
+    server.stop().await;
+}
+
+/// A connection in a transaction block, with a table `t` of three rows.
+async fn in_block(server: &Server, level: &str) -> Raw {
+    let mut raw = Raw::connect(server).await;
+    ask(&mut raw, "DROP TABLE IF EXISTS t; CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3)")
+        .await;
+    ask(&mut raw, &format!("BEGIN ISOLATION LEVEL {level}")).await;
+    raw
+}
+
+#[tokio::test]
+async fn a_portal_sees_the_rows_as_they_were_at_bind() {
+    let server = Server::start().await;
+    let other = &mut Raw::connect(&server).await;
+    for level in ["READ COMMITTED", "SERIALIZABLE"] {
+        let raw = &mut in_block(&server, level).await;
+        pipeline(raw, &[parse("SELECT id FROM t ORDER BY id"), bind("p"), bind("")]).await;
+        ask(other, "INSERT INTO t VALUES (4)").await;
+        assert_eq!(pipeline(raw, &[execute("", 0)]).await, "D(1) D(2) D(3) C(SELECT 3) Z(T)", "{level}");
+        ask(raw, "INSERT INTO t VALUES (0); SAVEPOINT s; INSERT INTO t VALUES (5)").await;
+        assert_eq!(pipeline(raw, &[execute("p", 1)]).await, "D(1) s Z(T)", "{level}");
+        ask(raw, "ROLLBACK TO s").await;
+        assert_eq!(pipeline(raw, &[execute("p", 0)]).await, "D(2) D(3) C(SELECT 2) Z(T)", "{level}");
+        ask(raw, "ROLLBACK").await;
+    }
+    // Outside of a block, the statements up to Sync are one transaction.
+    let messages = [parse("SELECT count(*) FROM t"), bind("p"), parse("DELETE FROM t"), bind(""), execute("", 0)];
+    let answer = pipeline(other, &[messages.concat(), execute("p", 0)]).await;
+    assert_eq!(answer, "1 2 1 2 C(DELETE 4) D(4) C(SELECT 1) Z(I)");
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_change_runs_at_its_first_execute() {
+    let server = Server::start().await;
+    let raw = &mut in_block(&server, "SERIALIZABLE").await;
+    pipeline(raw, &[parse("DELETE FROM t RETURNING id"), bind("p")]).await;
+    ask(raw, "INSERT INTO t VALUES (4)").await;
+    assert_eq!(pipeline(raw, &[execute("p", 1)]).await, "D(1) s Z(T)");
+    assert_eq!(ask(raw, "TRUNCATE t").await, "C(TRUNCATE TABLE) Z(T)");
+    assert_eq!(pipeline(raw, &[execute("p", 0)]).await, "D(2) D(3) D(4) C(DELETE 3) Z(T)");
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_portal_locks_the_rows_that_it_returns_and_leaves_out_changed_ones() {
+    let server = Server::start().await;
+    let other = &mut Raw::connect(&server).await;
+    for level in ["READ COMMITTED", "SERIALIZABLE"] {
+        for is_bound_ahead in [false, true] {
+            let raw = &mut in_block(&server, level).await;
+            raw.send([parse("SELECT -id FROM t ORDER BY id FOR UPDATE"), bind("p")].concat()).await;
+            if is_bound_ahead {
+                pipeline(raw, &[]).await;
+            }
+            assert!(pipeline(raw, &[execute("p", 1)]).await.ends_with("D(-1) s Z(T)"));
+            let free = ask(other, "SELECT id FROM t ORDER BY id FOR UPDATE SKIP LOCKED").await;
+            assert_eq!(free, "T D(2) D(3) C(SELECT 2) Z(I)", "{level}");
+            ask(raw, "DELETE FROM t WHERE id = 2").await;
+            assert_eq!(pipeline(raw, &[execute("p", 0)]).await, "D(-3) C(SELECT 1) Z(T)", "{level}");
+            ask(raw, "ROLLBACK").await;
+        }
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_portal_keeps_its_table_in_use_until_it_is_closed() {
+    let server = Server::start().await;
+    let raw = &mut in_block(&server, "SERIALIZABLE").await;
+    let in_use = "E(55006 cannot TRUNCATE TABLE \"t\" because it is being used by active queries in this session) Z(E)";
+    for sql in ["TABLE t", "SELECT * FROM t FOR UPDATE"] {
+        for fetch in [Vec::new(), execute("p", 1), execute("p", 0)] {
+            pipeline(raw, &[parse(sql), bind("p"), fetch]).await;
+            assert_eq!(ask(raw, "SAVEPOINT s; TRUNCATE t").await, format!("C(SAVEPOINT) {in_use}"), "{sql}");
+            ask(raw, "ROLLBACK TO s; CLOSE p").await;
+            assert_eq!(ask(raw, "TRUNCATE t; ROLLBACK TO s").await, "C(TRUNCATE TABLE) C(ROLLBACK) Z(T)", "{sql}");
+        }
+    }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_portal_that_is_bound_ahead_needs_its_rights_and_its_columns() {
+    let server = Server::start().await;
+    let raw = &mut in_block(&server, "READ COMMITTED").await;
+    ask(raw, "CREATE ROLE low; SAVEPOINT s; SET ROLE low").await;
+    let refused = pipeline(raw, &[parse("TABLE t"), bind("p")]).await;
+    assert!(refused.ends_with("E(42501 permission denied for table t) Z(E)"), "{refused}");
+    ask(raw, "ROLLBACK TO s; PREPARE q AS TABLE t; ALTER TABLE t ADD n int").await;
+    let refused = pipeline(raw, &[message(b'B', b"p\0q\0\0\0\0\0\0\0")]).await;
+    assert!(refused.ends_with("E(0A000 cached plan must not change result type) Z(E)"), "{refused}");
     server.stop().await;
 }

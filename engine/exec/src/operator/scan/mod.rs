@@ -209,6 +209,7 @@ impl ScanOperator {
         if scan.lock.is_some()
             && scan.table.partition_of.is_some()
             && !context.program.plan.locked_partitions.contains(&scan.table.id)
+            && !context.env.is_cursor_fetch()
         {
             box_in_place(|| {
                 add_partition_dependency(context.txn, &context.env.facts.catalog, &scan.table, CatalogUseKind::Lock)

@@ -1,17 +1,20 @@
-//! WHERE CURRENT OF: the rows of a cursor carry the primary keys of their tables, and the condition compares with those.
+//! WHERE CURRENT OF: the rows of a cursor carry the primary keys of their tables, and the condition compares with the key that
+//! the current row has by now.
 
 use crate::binder::Binder;
 use crate::binder::scope::ident;
 use crate::catalog::{Table, TableId};
-use crate::plan::logical::{Col, Query, Rel};
+use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind};
 use crate::plan::{CompareOp, Expr};
 use quorate_function::syntax;
+use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use sqlparser::ast;
 
 /// Appends to the columns of a cursor's query the keys of the tables whose rows it shows one by one. Returns these tables, each with
-/// the number of its key columns, and whether the query locks their rows.
-pub fn append_cursor_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
+/// the number of its key columns, and whether the query locks their rows. A cursor without a name needs them only if it locks.
+pub fn append_cursor_keys(query: &mut Query, is_named: bool) -> (Vec<(TableId, usize)>, bool) {
+    let width = query.columns.len();
     let (mut tables, mut locks) = (Vec::new(), false);
     // For a join, only the locked tables count, as in PostgreSQL.
     let mut open = vec![(&query.rel, false)];
@@ -33,6 +36,10 @@ pub fn append_cursor_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
             _ => {}
         }
     }
+    if !is_named && !locks {
+        query.columns.truncate(width);
+        tables.clear();
+    }
     (tables, locks)
 }
 
@@ -41,22 +48,41 @@ fn key_columns<'c>(table: &'c Table, columns: &'c [Col]) -> impl Iterator<Item =
     places.map(|place| &columns[place])
 }
 
+/// The cursor that a condition names, if it is CURRENT OF.
+pub(super) fn cursor_of(filter: &ast::Expr) -> Option<&ast::Ident> {
+    let ast::Expr::Prefixed { prefix, value } = filter else { return None };
+    match &**value {
+        ast::Expr::Identifier(cursor) if prefix.value.eq_ignore_ascii_case("current") => Some(cursor),
+        _ => None,
+    }
+}
+
 impl Binder<'_> {
-    /// The condition that `filter` stands for, if it is CURRENT OF. `columns` are all those of the table.
-    pub(in crate::binder) fn current_of(filter: &ast::Expr, table: &Table, columns: &[Col]) -> Option<Expr> {
-        let ast::Expr::Prefixed { prefix, value } = filter else { return None };
-        let (true, ast::Expr::Identifier(cursor)) = (prefix.value.eq_ignore_ascii_case("current"), &**value) else {
-            return None;
+    /// The condition that CURRENT OF stands for. `columns` are all those of the table.
+    pub(super) fn current_of(&mut self, cursor: &ast::Ident, table: &Table, columns: &[Col]) -> Result<Expr> {
+        if table.partitioning.is_some() && !table.has_primary_key() {
+            return Err(Error::unsupported(
+                "WHERE CURRENT OF is not supported for a partitioned table without a primary key",
+                "Declare the cursor for a partition.",
+            ));
+        }
+        // In a routine, a variable may hold the name.
+        let no_variable = Err(Error::new(SqlState::UNDEFINED_COLUMN, "no variable names the cursor"));
+        let name = match self.resolve_variable_or_column(std::slice::from_ref(cursor), no_variable) {
+            Ok(variable) if *variable.ty() == Type::Text => variable,
+            _ => Expr::literal(Value::text(ident(cursor)), Type::Text),
         };
-        let equals = |(column, place): (&Col, i32)| {
-            let args = vec![
-                Expr::literal(Value::text(ident(cursor)), Type::Text),
-                Expr::literal(Value::Oid(table.id.0), Type::Oid),
-                Expr::literal(Value::Int4(place), Type::Int4),
-            ];
-            let key = Expr::Call { function: &syntax::CURRENT_OF, args, ty: column.ty.clone() };
-            Expr::compare(CompareOp::Eq, column.expr(), key)
-        };
-        Some(Expr::and(key_columns(table, columns).zip(0..).map(equals).collect()))
+        let mut conditions = Vec::new();
+        for (column, place) in key_columns(table, columns).zip(0..) {
+            let table = Expr::literal(Value::Oid(table.id.0), Type::Oid);
+            let args = vec![name.clone(), table, Expr::literal(Value::Int4(place), Type::Int4)];
+            let call = Expr::Call { function: &syntax::CURRENT_OF, args, ty: column.ty.clone() };
+            // The call may wait, which the bound of a scan cannot. As a subquery it runs once, before the scan.
+            let found = vec![self.new_col(column.ty.clone())];
+            let query = Query { rel: Rel::Values { rows: vec![vec![call]], columns: found.clone() }, columns: found };
+            let key = Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty: column.ty.clone() }));
+            conditions.push(Expr::compare(CompareOp::Eq, column.expr(), key));
+        }
+        Ok(Expr::and(conditions))
     }
 }

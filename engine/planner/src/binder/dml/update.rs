@@ -208,12 +208,8 @@ impl Binder<'_> {
         }
         self.levels.push(QueryLevel::with_scope("WHERE", scope));
         if let Some(filter) = filter {
-            let bound = match Binder::current_of(filter, &table, &row.cols) {
-                Some(_) if table.partitioning.is_some() && !table.has_primary_key() => Err(Error::unsupported(
-                    "WHERE CURRENT OF is not supported for a partitioned table without a primary key",
-                    "Declare the cursor for a partition.",
-                )),
-                Some(is_current) => Ok(is_current),
+            let bound = match super::current_of::cursor_of(filter) {
+                Some(cursor) => self.current_of(cursor, &table, &row.cols),
                 None => self.expr(filter).and_then(|bound| self.coerce_to_boolean(bound, "WHERE", filter.span())),
             };
             let predicate = match bound {
