@@ -3,7 +3,7 @@
 //! | Means | Files |
 //! |---|---|
 //! | a hook of the dialect builds the tree | `dialect` |
-//! | the grammar drops and adds tokens for a second attempt, which costs more, and takes no very long text | `grammar/postgres.ebnf`, `marks` |
+//! | the grammar drops and adds tokens for a second attempt, which costs several times as much | `grammar/postgres.ebnf`, `marks` |
 //! | [`rewrite_unsupported_forms`] replaces tokens by a form that sqlparser knows, in any text | `token_rewrites`, `targets` |
 //! | [`rewrite`] takes a clause out of one statement, and the binder gets it beside the tree | `table`, `conflict` |
 //! | the elements of a list are parsed one by one | `elements` |

@@ -92,7 +92,10 @@ pub(crate) fn parse_tokens(
 /// Second attempt after a syntax error: checks the original tokens against PostgreSQL's grammar, and parses them as it
 /// classified them.
 fn reparse_after_syntax_error(places: SourceText<'_>, tokens: &[TokenWithSpan], error: Error) -> Result<Statement> {
-    match grammar::recognize(tokens).ok_or(error)? {
+    // The grammar does not know AS OF SYSTEM TIME, which may stand between any two clauses.
+    let taken = as_of::take(places, tokens)?;
+    let rest = taken.as_ref().map_or(tokens, |(_, rest)| rest.as_slice());
+    match grammar::recognize(rest)?.ok_or(error)? {
         ValidPostgresStatement::Absent(kind) => Err(
             unsupported_object_kind_error(&kind).or_span_of(&TokenCursor::new(places, tokens, NestingDepth::default()))
         ),
@@ -100,13 +103,25 @@ fn reparse_after_syntax_error(places: SourceText<'_>, tokens: &[TokenWithSpan], 
             Some((start, end)) => refusal.with_span(start, end),
             None => refusal,
         }),
-        ValidPostgresStatement::Tokens(mut tokens) => {
-            rewrite_unsupported_forms(&mut tokens);
-            parse_statement(places, &tokens).map_err(|error| {
-                if error::is_unexpected_token_error(&error) { error::unsupported_syntax_error(&error) } else { error }
-            })
+        ValidPostgresStatement::Tokens { tokens: mut plain, has_tail } => {
+            rewrite_unsupported_forms(&mut plain);
+            let mut statement = parse_statement(places, &plain).map_err(|error| {
+                let is_valid = !has_tail && error::is_unexpected_token_error(&error);
+                if is_valid { error::unsupported_syntax_error(&error) } else { error }
+            })?;
+            statement.as_of = taken.map(|(as_of, _)| as_of);
+            (statement.start, statement.end) = statement_bytes(places, tokens);
+            Ok(statement)
         }
     }
+}
+
+/// The first byte of a statement, and the byte after its last.
+fn statement_bytes(places: SourceText<'_>, tokens: &[TokenWithSpan]) -> (usize, usize) {
+    let significant = || tokens.iter().filter(|token| error::is_significant(token));
+    let first = significant().next().and_then(|token| places.span(token.span));
+    let last = significant().rev().find_map(|token| places.span(token.span));
+    (first.map_or(0, |(start, _)| start), last.map_or(0, |(_, end)| end))
 }
 
 fn unsupported_object_kind_error(kind: &str) -> Error {
@@ -131,12 +146,13 @@ pub(crate) fn parse_with_sqlparser_rule<T>(
         parse_tokens_with_rule(places, &tokens, |cursor| cursor.parse(&rule))
     };
     read(tokenize_at(part, base)?).or_else(|error| {
+        if !error::is_unexpected_token_error(&error) {
+            return Err(error);
+        }
         let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
-        match grammar::recognize(&[vec![select], tokenize_at(part, base)?].concat()) {
-            Some(ValidPostgresStatement::Tokens(tokens)) if error::is_unexpected_token_error(&error) => {
-                read(tokens.into_iter().skip(1).collect())
-            }
-            Some(ValidPostgresStatement::Newer(refusal, _)) if error::is_unexpected_token_error(&error) => Err(refusal),
+        match grammar::recognize(&[vec![select], tokenize_at(part, base)?].concat())? {
+            Some(ValidPostgresStatement::Tokens { tokens, has_tail: _ }) => read(tokens.into_iter().skip(1).collect()),
+            Some(ValidPostgresStatement::Newer(refusal, _)) => Err(refusal),
             _ => Err(error),
         }
     })
@@ -192,10 +208,7 @@ fn parse_statement_with_depth(
     tokens: &[TokenWithSpan],
     depth: NestingDepth,
 ) -> Result<Statement> {
-    let significant = || tokens.iter().filter(|token| error::is_significant(token));
-    let first = significant().next().and_then(|token| places.span(token.span));
-    let last = significant().rev().find_map(|token| places.span(token.span));
-    let (start, end) = (first.map_or(0, |(start, _)| start), last.map_or(0, |(_, end)| end));
+    let (start, end) = statement_bytes(places, tokens);
     let taken = as_of::take(places, tokens)?;
     let (as_of, tokens) = taken.as_ref().map_or((None, tokens), |(as_of, rest)| (Some(*as_of), rest.as_slice()));
     let (tokens, delete_sets, key_options) = adapter::rewrite(places, tokens, depth)?;
@@ -389,7 +402,8 @@ fn parse_with_sqlparser(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         // sqlparser also reads some statements on the kinds of objects that Quorate lacks.
         other => {
             let head = start.rest().iter().filter(|token| error::is_significant(token)).take(KIND_LOOKAHEAD_TOKENS);
-            if let Some(ValidPostgresStatement::Absent(kind)) = grammar::recognize(&head.cloned().collect::<Vec<_>>()) {
+            if let Some(ValidPostgresStatement::Absent(kind)) = grammar::recognize(&head.cloned().collect::<Vec<_>>())?
+            {
                 return Err(unsupported_object_kind_error(&kind).or_span_of(&start));
             }
             other

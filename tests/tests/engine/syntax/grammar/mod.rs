@@ -1,5 +1,6 @@
 //! The parser against PostgreSQL's grammar.
 
+mod combinations;
 mod generator;
 mod rules;
 
