@@ -7,6 +7,7 @@
 //!   commit      COMMIT and ROLLBACK in a procedure        integer     the fast path of loops
 //!   variables   their values and memory                   array_edit  assignments that change an array in place
 //!   check       the checks of a body at CREATE            portal      the rows of a cursor or loop
+//!   explain     EXPLAIN
 //! ```
 //! A call gets an `Env` of its own, whose parameters are its variables. An expression without subqueries is evaluated over
 //! these directly; any other SQL is a `Run`. The role that code runs as, and the state shared with the caller, are in
@@ -22,6 +23,7 @@ mod async_eval;
 mod check;
 mod commit;
 mod cursor;
+mod explain;
 mod instance;
 mod integer;
 mod interpreter;

@@ -271,7 +271,7 @@ impl Interpreter<'_, '_> {
                 return Err(syntax("INTO used with a command that cannot return data"));
             }
             (RowUsage::Into { targets, strict }, Some(row)) => {
-                check_single_row(done.count, *strict, is_static && tag != Some("SELECT"))?;
+                check_single_row(done.count, *strict, is_static && !matches!(tag, Some("SELECT" | "EXPLAIN")))?;
                 self.store_row(targets, done.rows.pop(), row)?;
             }
             (RowUsage::Outputs(arguments), Some(row)) => {
@@ -390,7 +390,7 @@ fn row_count_command_tag(planned: &BodyStatement) -> Option<&'static str> {
     let plan = &compiled.program.plan;
     (!matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Analyze(_) | PlanBody::Nothing)
         && !matches!(plan.tag, "CALL" | "DO"))
-    .then_some(plan.tag)
+    .then_some(if planned.analyzes.is_some() { "EXPLAIN" } else { plan.tag })
 }
 
 /// STRICT wants exactly one row; a statement that changes rows may return at most one.

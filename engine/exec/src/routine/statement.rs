@@ -25,7 +25,7 @@ use quorate_planner::catalog::stored::quote_string_literal;
 use quorate_planner::catalog::{TableId, quote_ident};
 use quorate_planner::compile;
 use quorate_planner::parser::plpgsql::EmbeddedSqlKind;
-use quorate_planner::parser::{self, Statement, StatementKind};
+use quorate_planner::parser::{self, ExplainOptions, Statement, StatementKind};
 use quorate_planner::plan::{Ddl, Expr, PartitionPlans, Plan, PlanBody, RequiredPrivilege, explain};
 use quorate_txn::{Client, Error as TxnError, Isolation, LockWait, ObjectLockGate, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
@@ -44,6 +44,8 @@ pub(super) struct BodyStatement {
     pub row: Option<Type>,
     /// For a CALL: the position of the argument of each output.
     pub outputs: Vec<Option<usize>>,
+    /// The options of the EXPLAIN ANALYZE that it runs under.
+    pub analyzes: Option<ExplainOptions>,
     /// The variables that it reads, with the types that they had.
     used: Vec<(usize, Type)>,
     validity: BindingValidity,
@@ -127,6 +129,14 @@ pub(super) fn plan(
             types,
         );
     }
+    if let StatementKind::Explain { options, statement } = &statement.kind
+        && options.analyze
+    {
+        return under_explain_analyze(
+            plan(env, statement, (sql, EmbeddedSqlKind::Statement), variables, types)?,
+            *options,
+        );
+    }
     let parameters: Vec<Option<Type>> = types.iter().cloned().map(Some).collect();
     let ((work, value), validity) = BindingValidity::bind_and_record(&env.facts, |context| {
         if let Some(work) = unplanned_statement_kind(&statement.kind)? {
@@ -161,7 +171,23 @@ pub(super) fn plan(
     let is_plain = plan.is_some_and(|plan| CalledRoutines::of(plan) == CalledRoutines::None)
         && value.as_ref().is_some_and(|it| !it.is_volatile());
     let used = variables.used_slots().into_iter().map(|slot| (slot, types[slot].clone())).collect();
-    Ok(BodyStatement { work, value, is_plain, row, outputs: variables.output_argument_positions(), used, validity })
+    let outputs = variables.output_argument_positions();
+    Ok(BodyStatement { work, value, is_plain, row, outputs, analyzes: None, used, validity })
+}
+
+/// Makes a statement return its measured plan in place of its rows.
+fn under_explain_analyze(mut planned: BodyStatement, options: ExplainOptions) -> Result<BodyStatement> {
+    if options.txn {
+        return Err(top_level_only_error("EXPLAIN (ANALYZE, TXN)"));
+    }
+    if let BodyStatementKind::Program(compiled) = &planned.work {
+        explain::actual::refuse_analyze_of_definition(&compiled.program.plan)?;
+        compiled.program.plan.room.provide(|| drop(planned.value.take()));
+    }
+    let fields = vec![("QUERY PLAN".to_owned(), if options.is_json() { Type::Json } else { Type::Text })];
+    planned.row = Some(Type::Row(Arc::new(RowType { table: None, oids: None, fields })));
+    planned.analyzes = Some(options);
+    Ok(planned)
 }
 
 /// The work of a statement that has no plan; an error for those that only a session can run.
@@ -177,7 +203,6 @@ fn unplanned_statement_kind(kind: &StatementKind) -> Result<Option<BodyStatement
         K::Reset(Some(name)) => BodyStatementKind::Set { name: name.clone(), value: None, local: false },
         K::Reset(None) => BodyStatementKind::ResetAll,
         K::LockTables { .. } => return Ok(None),
-        K::Explain { options, .. } if options.analyze => return Err(top_level_only_error("EXPLAIN ANALYZE")),
         K::Explain { statement, .. } if matches!(statement.kind, K::Sql(_)) => return Ok(None),
         K::SetConstraints { names, deferred } => {
             BodyStatementKind::SetConstraints { names: names.clone(), deferred: *deferred }
@@ -355,6 +380,13 @@ pub(super) async fn run(
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => {
             box_in_place(|| run_explain_or_lock(&mut run, txn, host.client, most, &mut done)).await
         }
+        _ if let Some(options) = planned.analyzes => {
+            let lines = box_in_place(|| super::explain::analyze(&mut run, txn, host.client, options)).await;
+            lines.map(|lines| {
+                done.count = lines.len() as u64;
+                done.rows = super::explain::rows_of(lines, options, most);
+            })
+        }
         _ => pull_rows(&mut run, txn, host.client, most, &mut done).await,
     };
     env.swap_state_with(run.env_mut());
@@ -519,9 +551,7 @@ async fn run_explain_or_lock(
         PlanBody::Explain { options, plan } => {
             let lines = explain::explain(plan, *options);
             done.count = lines.len() as u64;
-            let value =
-                |line: String| if options.is_json() { Value::Json(line.into()) } else { Value::Text(line.into()) };
-            done.rows = lines.into_iter().take(most).map(|line| vec![value(line)]).collect();
+            done.rows = super::explain::rows_of(lines, *options, most);
         }
         PlanBody::LockTables { mode, tables, no_wait } => {
             let locked = lock_tables((&mut *txn, client), &catalog, tables, *mode, *no_wait).await?;

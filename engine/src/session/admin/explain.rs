@@ -9,7 +9,6 @@
 //!   ...
 //!   Execution Time: 0.412 ms
 //! ```
-//! The time stays last, where tools for PostgreSQL look for it.
 
 use crate::error::Error;
 use crate::session::statement::execution::AttemptResult;
@@ -19,7 +18,7 @@ use crate::sql::types::Value;
 use quorate_exec::{PlanRun, Program, RunOutcome};
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::parser::ExplainOptions;
-use quorate_planner::plan::actual::{self, OperatorActuals, PlanActuals};
+use quorate_planner::plan::actual::{self, OperatorActuals, PlanActuals, total_actuals};
 use quorate_planner::plan::explain::{Explanation, SETTINGS_LABEL};
 use quorate_planner::plan::{Expr, Plan, PlanBody};
 use quorate_planner::statistics::{ConstantEvaluator, StatisticsSource};
@@ -80,10 +79,7 @@ impl Session {
 
     /// Runs a plan to its end, and returns the figures of its operators.
     async fn profile(&mut self, plan: &Arc<Plan>, params: &[Value]) -> Result<PlanActuals, Error> {
-        if matches!(plan.body, PlanBody::Ddl(_)) {
-            let message = "EXPLAIN ANALYZE of a definition is not supported";
-            return Err(Error::unsupported(message, "Explain the query alone."));
-        }
+        actual::refuse_analyze_of_definition(plan)?;
         let begin = self.gateway.runtime.now();
         let program = Arc::new(Program::new(plan.clone())?);
         if self.is_read_only() {
@@ -124,21 +120,8 @@ impl Session {
     }
 }
 
-fn total_actuals(actuals: &PlanActuals) -> OperatorActuals {
-    OperatorActuals {
-        requests: actuals.values().map(|actual| actual.requests).sum(),
-        remote_requests: actuals.values().map(|actual| actual.remote_requests).sum(),
-        ..actuals.get(&actual::STATEMENT_ACTUALS_ID).cloned().unwrap_or_default()
-    }
-}
-
 fn summary(whole: &OperatorActuals, wrote: Option<&CommitInfo>) -> Vec<(&'static str, String)> {
-    let mut totals = vec![
-        ("Rows", whole.rows.to_string()),
-        ("Requests to Ranges", whole.requests.to_string()),
-        ("Requests to Other Nodes", whole.remote_requests.to_string()),
-        ("Requests to the Oracle", oracle_requests().to_string()),
-    ];
+    let mut totals = vec![("Requests to the Oracle", oracle_requests().to_string())];
     if let Some(CommitInfo { path, trace, .. }) = wrote {
         totals.extend([
             ("Commit Path", path.name().to_owned()),
@@ -148,6 +131,5 @@ fn summary(whole: &OperatorActuals, wrote: Option<&CommitInfo>) -> Vec<(&'static
             ("Commit Time", milliseconds(trace.took)),
         ]);
     }
-    totals.push(("Execution Time", milliseconds(whole.times.unwrap_or_default().1)));
-    totals
+    whole.summary(totals)
 }

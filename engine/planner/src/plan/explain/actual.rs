@@ -8,7 +8,8 @@
 //!          Requests: 5  Remote Requests: 5  Entries Read: 5000
 //! ```
 
-use crate::plan::Node;
+use crate::plan::{Node, Plan, PlanBody};
+use quorate_types::error::{Error, Result};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -21,6 +22,23 @@ pub type PlanActuals = BTreeMap<usize, OperatorActuals>;
 /// Identifies a node for as long as its plan lives.
 pub fn node_identity(node: &Node) -> usize {
     std::ptr::from_ref(node).addr()
+}
+
+/// A definition has no operators that EXPLAIN ANALYZE could measure.
+pub fn refuse_analyze_of_definition(plan: &Plan) -> Result<()> {
+    if matches!(plan.body, PlanBody::Ddl(_)) {
+        return Err(Error::unsupported("EXPLAIN ANALYZE of a definition is not supported", "Explain the query alone."));
+    }
+    Ok(())
+}
+
+/// The rows and the time of a statement, with the requests of all its operators.
+pub fn total_actuals(actuals: &PlanActuals) -> OperatorActuals {
+    OperatorActuals {
+        requests: actuals.values().map(|actual| actual.requests).sum(),
+        remote_requests: actuals.values().map(|actual| actual.remote_requests).sum(),
+        ..actuals.get(&STATEMENT_ACTUALS_ID).cloned().unwrap_or_default()
+    }
 }
 
 /// The figures of one operator, over all its loops.
@@ -46,6 +64,19 @@ pub struct OperatorActuals {
 }
 
 impl OperatorActuals {
+    /// The lines below the plan, for the [totals](total_actuals) of a statement. The time follows the `further` ones, since tools for
+    /// PostgreSQL look for it in the last line.
+    pub fn summary(&self, further: Vec<(&'static str, String)>) -> Vec<(&'static str, String)> {
+        let mut totals = vec![
+            ("Rows", self.rows.to_string()),
+            ("Requests to Ranges", self.requests.to_string()),
+            ("Requests to Other Nodes", self.remote_requests.to_string()),
+        ];
+        totals.extend(further);
+        totals.push(("Execution Time", format!("{:.3} ms", self.times.unwrap_or_default().1.as_secs_f64() * 1_000.0)));
+        totals
+    }
+
     /// The end of the operator's first line.
     pub(super) fn headline_suffix(&self) -> String {
         if self.loops == 0 {
