@@ -27,16 +27,17 @@ for client in tests/clients/*.py tests/clients/*/ tests/deploy/; do
 done
 
 # The clients are not installed, so here their modules have no types.
-for client in prisma pg-boss sequelize graphile-worker typeorm pg-logical-replication; do cp "tests/clients/$client/app.mjs" "$tools/$client.mjs"; done
+for client in prisma pg-boss sequelize graphile-worker typeorm kysely pg-logical-replication; do cp "tests/clients/$client/app.mjs" "$tools/$client.mjs"; done
 mkdir -p "$tools/console"
 cp tests/console/*.mjs engine/src/http/console/console.js "$tools/console"
 cd "$tools"
 npm install --prefix . --silent --ignore-scripts --no-audit --no-fund eslint@9 @eslint/js@9 typescript@5 @types/node@20 globals@16 playwright-core@1
 echo 'import js from "@eslint/js"; export default [js.configs.recommended];' >eslint.config.mjs
-printf 'declare module "%s";\n' '@prisma/*' pg-boss sequelize graphile-worker typeorm pg-logical-replication >clients.d.ts
-node_modules/.bin/eslint {prisma,pg-boss,sequelize,graphile-worker,typeorm,pg-logical-replication}.mjs
+printf 'declare module "%s";\n' '@prisma/*' pg-boss sequelize graphile-worker typeorm kysely 'kysely/*' pg pg-cursor \
+  pg-logical-replication >clients.d.ts
+node_modules/.bin/eslint {prisma,pg-boss,sequelize,graphile-worker,typeorm,kysely,pg-logical-replication}.mjs
 node_modules/.bin/tsc --noEmit --allowJs --checkJs --strictNullChecks --skipLibCheck --module nodenext --target es2022 \
-  {prisma,pg-boss,sequelize,graphile-worker,typeorm,pg-logical-replication}.mjs clients.d.ts
+  {prisma,pg-boss,sequelize,graphile-worker,typeorm,kysely,pg-logical-replication}.mjs clients.d.ts
 echo 'import js from "@eslint/js"; import globals from "globals";
   export default [js.configs.recommended, { files: ["**/*.js"], languageOptions: { globals: globals.browser } }];' >console/eslint.config.mjs
 (cd console && ../node_modules/.bin/eslint .)
