@@ -1,7 +1,11 @@
 //! The arguments of a call, and the settings that a function may depend on.
 
 use crate::regexes::RegexCache;
-use quorate_types::{Numeric, Type, TypeContext, Value};
+use crate::to_char::{DateFormat, NumberFormat};
+use quorate_types::error::Result;
+use quorate_types::search::TsQuery;
+use quorate_types::{Numeric, Type, TypeContext, Value, Zone};
+use std::sync::Arc;
 
 /// A function call. The arguments have the types of the signature that the binder chose.
 #[derive(Clone, Copy)]
@@ -13,7 +17,7 @@ pub struct Call<'a> {
     pub ty: &'a Type,
     /// Time zone, styles and the time of the transaction. A function that reads them is not immutable.
     pub types: &'a TypeContext,
-    /// The statement's compiled patterns.
+    /// The statement's compiled patterns and parsed arguments.
     pub regexes: &'a RegexCache,
 }
 
@@ -59,6 +63,26 @@ impl<'a> Call<'a> {
     /// Argument `index` as bytes: those of a bytea, or of a text in UTF-8.
     pub fn bytes(&self, index: usize) -> &'a [u8] {
         crate::value::bytes(self.arg(index))
+    }
+
+    /// The zone that argument `index` names, as in `AT TIME ZONE`.
+    pub(crate) fn zone(&self, index: usize) -> Result<Arc<Zone>> {
+        self.regexes.arguments().zones.get(self.text(index), Zone::by_name)
+    }
+
+    /// Argument `index` as a format of dates.
+    pub(crate) fn date_format(&self, index: usize) -> Result<Arc<DateFormat>> {
+        self.regexes.arguments().date_formats.get(self.text(index), DateFormat::parse)
+    }
+
+    /// Argument `index` as a format of numbers.
+    pub(crate) fn number_format(&self, index: usize) -> Result<Arc<NumberFormat>> {
+        self.regexes.arguments().number_formats.get(self.text(index), NumberFormat::parse)
+    }
+
+    /// Argument `index`, which is a `tsquery`.
+    pub(crate) fn text_query(&self, index: usize) -> Result<Arc<TsQuery>> {
+        self.regexes.arguments().text_queries.get_by_bytes(self.bytes(index), || TsQuery::of(self.arg(index)))
     }
 
     /// The type of argument `index`.

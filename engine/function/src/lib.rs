@@ -22,6 +22,7 @@ mod array_parts;
 pub mod base;
 mod builtin;
 mod bytes;
+mod cache;
 mod call;
 pub mod encode;
 mod enums;
@@ -79,6 +80,7 @@ pub static FUNCTION_FAMILIES: &[(&str, &[Builtin])] = &[
     ("Arrays", array_parts::BUILTINS),
     ("JSON", json::BUILTINS),
     ("JSON", json_build::BUILTINS),
+    ("UUIDs", extension::uuid::EXTRACTING_BUILTINS),
     ("Enums", enums::BUILTINS),
     ("Network addresses", base::inet::BUILTINS),
     ("Network addresses", base::macaddr::BUILTINS),

@@ -36,7 +36,12 @@ fn literal(text: Option<&str>) -> Result<String> {
     let Some(text) = text else { return Ok("NULL".to_owned()) };
     let mut out = TextBuilder::default();
     out.push(if text.contains('\\') { "E'" } else { "'" })?;
-    out.push_changed(text, |piece, out| out.push_str(&piece.replace('\'', "''").replace('\\', "\\\\")))?;
+    out.push_changed(text, |piece, out| {
+        for part in piece.split_inclusive(['\'', '\\']) {
+            out.push_str(part);
+            out.extend(part.chars().next_back().filter(|last| matches!(last, '\'' | '\\')));
+        }
+    })?;
     out.push("'")?;
     Ok(out.into_string())
 }
@@ -88,18 +93,32 @@ impl FormatExpander<'_, '_> {
         }
     }
 
-    /// The text form of an argument.
-    fn argument(&mut self, position: Option<usize>) -> Result<Option<String>> {
+    /// The place of the argument that a specifier takes.
+    fn take_argument(&mut self, position: Option<usize>) -> Result<usize> {
         let place = position.unwrap_or(self.next);
         self.next = place + 1;
-        let value =
-            self.call.optional_arg(place).ok_or_else(|| invalid_argument_error("too few arguments for format()"))?;
+        if place < self.call.args.len() {
+            Ok(place)
+        } else {
+            Err(invalid_argument_error("too few arguments for format()"))
+        }
+    }
+
+    /// The text form of an argument.
+    fn argument(&mut self, position: Option<usize>) -> Result<Option<String>> {
+        let place = self.take_argument(position)?;
+        let value = self.call.arg(place);
         (!value.is_null())
             .then(|| budget::to_text_within_budget(value, self.call.arg_type(place), self.call.types))
             .transpose()
     }
 
     fn specifier(&mut self, out: &mut TextBuilder) -> Result<()> {
+        // A plain `%s` is written in place.
+        if self.eat('s') {
+            let place = self.take_argument(None)?;
+            return out.push_value(self.call.arg(place), self.call.arg_type(place), self.call.types);
+        }
         let (position, mut is_left) = (self.position()?, false);
         while self.eat('-') {
             is_left = true;

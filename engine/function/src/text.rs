@@ -7,6 +7,11 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
 use std::collections::BTreeMap;
 
+/// A text is cut by bytes if it begins with ASCII. A longer beginning is counted piece by piece.
+const MAX_ASCII_PROBE_BYTES: usize = 1 << 10;
+/// A longer list of characters is made into a set.
+const MAX_SEARCHED_SET_BYTES: usize = 8;
+
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
         "length(text) -> int4; length(bpchar) -> int4; char_length(text) -> int4; char_length(bpchar) -> int4; \
@@ -14,8 +19,8 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Immutable,
         length,
     ),
-    builtin("lower(text) -> text", Immutable, |c| rewrite_text(c, |piece, out| out.push_str(&piece.to_lowercase()))),
-    builtin("upper(text) -> text", Immutable, |c| rewrite_text(c, |piece, out| out.extend(piece.chars().map(upper)))),
+    builtin("lower(text) -> text", Immutable, |c| rewrite_text(c, push_lowercase)),
+    builtin("upper(text) -> text", Immutable, |c| rewrite_text(c, push_uppercase)),
     builtin("initcap(text) -> text", Immutable, initcap),
     builtin("btrim(text, text?) -> text", Immutable, |c| trim(c, true, true)),
     builtin("ltrim(text, text?) -> text", Immutable, |c| trim(c, true, false)),
@@ -49,8 +54,8 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("starts_with(text, text) -> bool", Immutable, |c| Ok(c.text(0).starts_with(c.text(1)).into())),
     builtin("ascii(text) -> int4", Immutable, |c| Ok(c.text(0).chars().next().map_or(0, |first| first as i32).into())),
     builtin("chr(int4) -> text", Immutable, |c| chr(c.int(0))),
-    builtin("to_hex(int4) -> text", Immutable, |c| Ok(text_value(format!("{:x}", c.int(0) as i32)))),
-    builtin("to_hex(int8) -> text", Immutable, |c| Ok(text_value(format!("{:x}", c.int(0))))),
+    builtin("to_hex(int4) -> text", Immutable, |c| Ok(hex_text(u64::from(c.int(0) as u32)))),
+    builtin("to_hex(int8) -> text", Immutable, |c| Ok(hex_text(c.int(0).cast_unsigned()))),
     builtin(
         "string_to_array(text, text, text?) -> text[]; string_to_table(text, text, text?) -> setof text",
         Immutable,
@@ -72,8 +77,30 @@ fn rewrite_text(call: &Call<'_>, change: impl FnMut(&str, &mut String)) -> Resul
     Ok(out.finish())
 }
 
+fn push_lowercase(text: &str, out: &mut String) {
+    if !text.is_ascii() {
+        return out.push_str(&text.to_lowercase());
+    }
+    let start = out.len();
+    out.push_str(text);
+    out[start..].make_ascii_lowercase();
+}
+
+fn push_uppercase(text: &str, out: &mut String) {
+    if !text.is_ascii() {
+        return out.extend(text.chars().map(upper));
+    }
+    let start = out.len();
+    out.push_str(text);
+    out[start..].make_ascii_uppercase();
+}
+
 /// As in the C library, a character whose upper case is not a single character stays unchanged.
+#[inline]
 fn upper(character: char) -> char {
+    if character.is_ascii() {
+        return character.to_ascii_uppercase();
+    }
     let mut upper = character.to_uppercase();
     upper.next().filter(|_| upper.next().is_none()).unwrap_or(character)
 }
@@ -82,10 +109,10 @@ fn initcap(call: &Call<'_>) -> Result<Value> {
     let mut inside = false;
     rewrite_text(call, |piece, out| {
         for character in piece.chars() {
-            if inside {
-                out.extend(character.to_lowercase())
-            } else {
-                out.push(upper(character))
+            match inside {
+                true if character.is_ascii() => out.push(character.to_ascii_lowercase()),
+                true => out.extend(character.to_lowercase()),
+                false => out.push(upper(character)),
             }
             inside = character.is_alphanumeric();
         }
@@ -94,6 +121,10 @@ fn initcap(call: &Call<'_>) -> Result<Value> {
 
 /// Splits a text after `count` characters.
 fn split_at(text: &str, count: usize) -> (&str, &str) {
+    let head = &text.as_bytes()[..count.min(text.len())];
+    if head.len() <= MAX_ASCII_PROBE_BYTES && head.is_ascii() {
+        return text.split_at(head.len());
+    }
     let (mut left, mut at) = (count, 0);
     for piece in interruptible_chunks(text).take_while(|_| count < text.len()) {
         match piece.chars().count() {
@@ -149,8 +180,13 @@ fn translation_map(from: &str, to: &str) -> Result<BTreeMap<char, Option<char>>>
 }
 
 fn trim(call: &Call<'_>, left: bool, right: bool) -> Result<Value> {
-    let set = translation_map(call.optional_arg(1).map_or(" ", |_| call.text(1)), "")?;
-    let goes = |character: char| set.contains_key(&character) && !interrupt::should_stop(1);
+    let characters = call.optional_arg(1).map_or(" ", |_| call.text(1));
+    let set = if characters.len() > MAX_SEARCHED_SET_BYTES { Some(translation_map(characters, "")?) } else { None };
+    let is_listed = |character: char| match &set {
+        Some(set) => set.contains_key(&character),
+        None => characters.chars().any(|listed| listed == character),
+    };
+    let goes = |character: char| is_listed(character) && !interrupt::should_stop(1);
     interrupt::run_abortable(|| {
         let text = if left { call.text(0).trim_start_matches(goes) } else { call.text(0) };
         text_value(if right { text.trim_end_matches(goes) } else { text })
@@ -168,7 +204,9 @@ fn replace(call: &Call<'_>) -> Result<Value> {
     }
     let mut out = TextBuilder::default();
     for (at, part) in call.text(0).split(call.text(1)).enumerate() {
-        out.push(if at > 0 { call.text(2) } else { "" })?;
+        if at > 0 {
+            out.push(call.text(2))?;
+        }
         out.push(part)?;
     }
     Ok(out.finish())
@@ -197,7 +235,9 @@ fn overlay(call: &Call<'_>) -> Result<Value> {
 fn join_arguments(call: &Call<'_>, from: usize, separator: &str) -> Result<Value> {
     let mut out = TextBuilder::default();
     for (count, at) in (from..call.args.len()).filter(|at| !call.arg(*at).is_null()).enumerate() {
-        out.push(if count > 0 { separator } else { "" })?;
+        if count > 0 && !separator.is_empty() {
+            out.push(separator)?;
+        }
         out.push_value(call.arg(at), call.arg_type(at), call.types)?;
     }
     Ok(out.finish())
@@ -217,10 +257,16 @@ fn split_part(call: &Call<'_>) -> Result<Value> {
     })
 }
 
+fn hex_text(number: u64) -> Value {
+    let digits: [u8; 16] = std::array::from_fn(|at| b"0123456789abcdef"[(number >> (60 - 4 * at) & 15) as usize]);
+    let zeros = (number.leading_zeros() as usize / 4).min(digits.len() - 1);
+    text_value(std::str::from_utf8(&digits[zeros..]).unwrap_or_default())
+}
+
 fn chr(code: i64) -> Result<Value> {
     let (state, message) = match u32::try_from(code).map(char::from_u32) {
         Ok(Some('\0')) => (SqlState::PROGRAM_LIMIT_EXCEEDED, "null character not permitted".to_owned()),
-        Ok(Some(character)) => return Ok(text_value(character.to_string())),
+        Ok(Some(character)) => return Ok(text_value(&*character.encode_utf8(&mut [0; 4]))),
         Ok(None) => (SqlState::PROGRAM_LIMIT_EXCEEDED, format!("requested character too large for encoding: {code}")),
         Err(_) => (SqlState::INVALID_PARAMETER_VALUE, "character number must be positive".to_owned()),
     };

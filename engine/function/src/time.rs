@@ -1,7 +1,7 @@
 //! Functions of dates and times.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::to_char::{self, NumberToFormat};
+use crate::to_char::{self, DateFormat, NumberToFormat};
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
 use quorate_sort::IndirectSort;
@@ -26,10 +26,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         to_char,
     ),
     builtin("to_number(text, text) -> numeric", Stable, |c| {
-        to_char::to_number(c.text(0), c.text(1), c.types).map(|number| number.unwrap_or(Value::Null))
+        if c.text(1).is_empty() {
+            Ok(Value::Null)
+        } else {
+            to_char::to_number(c.text(0), &*c.number_format(1)?, c.types)
+        }
     }),
     builtin("to_date(text, text) -> date", Stable, |c| {
-        to_char::parse_datetime(c.text(0), c.text(1)).and_then(|moment| {
+        to_char::parse_datetime(c.text(0), &*c.date_format(1)?).and_then(|moment| {
             cast(&Value::Timestamp(moment.local), &Type::TIMESTAMP, &Type::Date, CastKind::Explicit, c.types)
         })
     }),
@@ -157,11 +161,8 @@ fn date_trunc(call: &Call<'_>) -> Result<Value> {
     match &call.args[1] {
         Value::Timestamp(micros) => trunc_timestamp(unit, *micros).map(Value::Timestamp),
         Value::Timestamptz(micros) => {
-            let zone = match call.optional_arg(2) {
-                Some(zone) => Zone::by_name(zone.as_str().unwrap_or_default())?,
-                None => call.types.zone.clone(),
-            };
-            trunc_timestamptz(unit, *micros, &zone).map(Value::Timestamptz)
+            let named = call.optional_arg(2).map(|_| call.zone(2)).transpose()?;
+            trunc_timestamptz(unit, *micros, named.as_deref().unwrap_or(&call.types.zone)).map(Value::Timestamptz)
         }
         Value::Interval(interval) => trunc_interval(unit, *interval).map(Value::Interval),
         _ => Err(Error::internal("date_trunc of a value that is no time")),
@@ -230,12 +231,12 @@ fn at_time_zone(call: &Call<'_>) -> Result<Value> {
             let message = format!("interval time zone \"{shown}\" must not include months or days");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
         }
-        Value::Interval(interval) => Zone::fixed((interval.micros / 1_000_000) as i32)?,
-        _ => Zone::by_name(call.text(0))?,
+        Value::Interval(interval) => &Zone::unnamed((interval.micros / 1_000_000) as i32)?,
+        _ => &*call.zone(0)?,
     };
     match &call.args[1] {
-        Value::Timestamp(micros) => local_to_utc(*micros, &zone).map(Value::Timestamptz),
-        Value::Timestamptz(micros) => Ok(Value::Timestamp(utc_to_local(*micros, &zone))),
+        Value::Timestamp(micros) => local_to_utc(*micros, zone).map(Value::Timestamptz),
+        Value::Timestamptz(micros) => Ok(Value::Timestamp(utc_to_local(*micros, zone))),
         other => Ok(other.clone()),
     }
 }
@@ -277,36 +278,40 @@ fn to_timestamp(call: &Call<'_>) -> Result<Value> {
             .map(Value::Timestamptz)
             .ok_or_else(datetime::timestamp_out_of_range);
     }
-    let moment = to_char::parse_datetime(call.text(0), call.text(1))?;
+    let moment = to_char::parse_datetime(call.text(0), &*call.date_format(1)?)?;
     match moment.offset {
-        Some(seconds) => local_to_utc(moment.local, &Zone::fixed(seconds)?).map(Value::Timestamptz),
+        Some(seconds) => local_to_utc(moment.local, &Zone::unnamed(seconds)?).map(Value::Timestamptz),
         None => local_to_utc(moment.local, &call.types.zone).map(Value::Timestamptz),
     }
 }
 
 /// `to_char(value, format)`; NULL for infinities of time and for an empty format.
 fn to_char(call: &Call<'_>) -> Result<Value> {
-    let (format, zone) = (call.text(1), &call.types.zone);
+    let zone = &call.types.zone;
     let is_time = matches!(call.args[0], Value::Timestamp(_) | Value::Timestamptz(_) | Value::Interval(_));
-    if format.is_empty() {
+    if call.text(1).is_empty() {
         return Ok(if is_time { Value::Null } else { text_value("") });
     }
     let number = match &call.args[0] {
         Value::Timestamp(micros) | Value::Timestamptz(micros) if datetime::is_infinite(*micros) => {
             return Ok(Value::Null);
         }
-        Value::Timestamp(micros) => return to_char::moment_to_char(*micros, None, format).map(text_value),
+        Value::Timestamp(micros) => {
+            return to_char::moment_to_char(*micros, None, &*call.date_format(1)?).map(text_value);
+        }
         Value::Timestamptz(micros) => {
             let local = utc_to_local(*micros, zone);
-            return to_char::moment_to_char(local, Some((zone, *micros)), format).map(text_value);
+            return to_char::moment_to_char(local, Some((zone, *micros)), &*call.date_format(1)?).map(text_value);
         }
         Value::Interval(interval) if interval.is_infinite() => return Ok(Value::Null),
-        Value::Interval(interval) => return to_char::interval_to_char(*interval, format).map(text_value),
+        Value::Interval(interval) => {
+            return to_char::interval_to_char(*interval, &*call.date_format(1)?).map(text_value);
+        }
         Value::Float8(number) => NumberToFormat::Float(*number, 15),
         Value::Float4(number) => NumberToFormat::Float(f64::from(*number), 6),
         _ => NumberToFormat::Exact(call.number(0).unwrap_or_default()),
     };
-    to_char::number_to_char(&number, format).map(text_value)
+    to_char::number_to_char(&number, &*call.number_format(1)?).map(text_value)
 }
 
 /// Whether two periods have a moment in common. Each holds its start and not its end, unless both are one moment; a NULL
@@ -389,6 +394,6 @@ fn make_timestamptz(call: &Call<'_>) -> Result<Value> {
 
 /// An instant as `timeofday` writes it.
 pub fn time_of_day(micros: i64, zone: &Zone) -> Result<Value> {
-    to_char::moment_to_char(utc_to_local(micros, zone), Some((zone, micros)), "Dy Mon DD HH24:MI:SS.US YYYY TZ")
-        .map(text_value)
+    let format = DateFormat::parse("Dy Mon DD HH24:MI:SS.US YYYY TZ")?;
+    to_char::moment_to_char(utc_to_local(micros, zone), Some((zone, micros)), &format).map(text_value)
 }

@@ -26,6 +26,9 @@ const BYTES_PER_WORK_STEP: usize = 16;
 /// Bytes of a text that are worked on between two checks.
 const CANCEL_CHECK_CHUNK_BYTES: usize = 8 << 10;
 
+/// The first allocation of a text under construction.
+const MIN_TEXT_CAPACITY: usize = 64;
+
 /// The memory of a session.
 pub trait MemoryAccount: Debug + Send + Sync {
     /// `purpose` completes "out of memory for ...".
@@ -183,8 +186,16 @@ impl TextBuilder {
 
     pub fn push(&mut self, text: &str) -> Result<()> {
         self.budget.reach(self.text.len() + text.len())?;
+        self.make_room(text.len());
         self.text.push_str(text);
         Ok(())
+    }
+
+    /// Most texts fit into the first allocation.
+    fn make_room(&mut self, bytes: usize) {
+        if self.text.capacity() == 0 {
+            self.text = String::with_capacity(bytes.max(MIN_TEXT_CAPACITY));
+        }
     }
 
     /// Appends a text `count` times.
@@ -206,6 +217,7 @@ impl TextBuilder {
     /// Appends the result of code that cannot fail and writes a small multiple of `weight` bytes at most.
     pub fn write(&mut self, weight: usize, write: impl FnOnce(&mut String)) -> Result<()> {
         self.budget.reach(self.text.len().saturating_add(weight))?;
+        self.make_room(0);
         interrupt::run_abortable(|| write(&mut self.text))?;
         self.budget.shrink_to(self.text.len());
         self.budget.reach(self.text.len())

@@ -129,10 +129,15 @@ pub fn quote_ident(name: &str) -> String {
     let mut bytes = name.bytes();
     let plain = bytes.next().is_some_and(|first| first.is_ascii_lowercase() || first == b'_')
         && bytes.all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');
-    if plain && !is_reserved_word(name) && !COL_NAME_KEYWORDS.split(' ').any(|word| word == name) {
+    // The search in the whole list is much faster than splitting it, and mostly fails.
+    let names_only_columns =
+        || COL_NAME_KEYWORDS.contains(name) && COL_NAME_KEYWORDS.split(' ').any(|word| word == name);
+    if plain && !is_reserved_word(name) && !names_only_columns() {
         name.to_string()
+    } else if name.contains('"') {
+        ["\"", &name.replace('"', "\"\""), "\""].concat()
     } else {
-        format!("\"{}\"", name.replace('"', "\"\""))
+        ["\"", name, "\""].concat()
     }
 }
 

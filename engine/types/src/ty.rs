@@ -15,7 +15,8 @@ use super::named::{NamedKind, NamedType, base};
 use super::oid::{self, Oid};
 use crate::Value;
 use crate::error::{Error, Result, SqlState};
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
 
 /// A SQL type with its modifiers.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -270,12 +271,17 @@ impl Type {
 
     /// The type with this OID and modifier (-1 for none), if it is one of ours.
     pub fn from_oid(oid: Oid, typmod: i32) -> Option<Type> {
-        let scalar = Type::SCALARS.into_iter().find(|ty| ty.oid() == oid);
-        if let Some(scalar) = scalar {
-            return Some(scalar.with_typmod(typmod));
+        // Decoding an array or a record asks for each value.
+        static BY_OID: LazyLock<BTreeMap<Oid, Type>> = LazyLock::new(|| {
+            let elements = Type::SCALARS.into_iter().filter(|ty| ty.array_oid() != 0);
+            let arrays = elements.map(|element| (element.array_oid(), Type::array_of(element)));
+            arrays.chain(Type::SCALARS.map(|ty| (ty.oid(), ty))).collect()
+        });
+        match BY_OID.get(&oid) {
+            Some(ty) if typmod == -1 => Some(ty.clone()),
+            Some(ty) => Some(ty.clone().with_typmod(typmod)),
+            None => base::by_oid(oid, typmod),
         }
-        let element = Type::SCALARS.into_iter().find(|ty| oid != 0 && ty.array_oid() == oid);
-        element.map(|element| Type::array_of(element.with_typmod(typmod))).or_else(|| base::by_oid(oid, typmod))
     }
 
     /// The modifier as the wire and `pg_attribute.atttypmod` carry it; -1 if there is none.

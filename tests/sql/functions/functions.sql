@@ -325,3 +325,43 @@ SELECT array[[[1]]] || array[1]
 ----
 ERROR 2202E: cannot concatenate incompatible arrays
 DETAIL: Arrays with differing dimensions are not compatible for concatenation.
+
+-- A zone or a format is parsed when the first row needs it, and each of more than the cache holds keeps its own meaning.
+SELECT count(at AT TIME ZONE 'Nowhere/Land'), count(to_char(n, '9.9.9')) FROM (SELECT now() AS at, n FROM generate_series(1, 3) n WHERE n > 3) AS t
+----
+count | count
+0 | 0
+SELECT 1
+
+SELECT count(*) FILTER (WHERE timestamptz '2024-01-01 12:00+00' AT TIME ZONE ('UTC+' || n % 20) = timestamp '2024-01-01 12:00' - n % 20 * interval '1 hour') AS zones,
+    count(*) FILTER (WHERE to_char(date '2024-01-01', repeat('MM', 1 + n % 20)) = repeat('01', 1 + n % 20)) AS dates,
+    count(*) FILTER (WHERE to_char(n / 8.0::float8, repeat('0', 2 + n % 20) || 'V9') = to_char(n / 8.0::float8, repeat('0', 2 + n % 20) || 'v9')) AS numbers
+FROM generate_series(1, 60) n
+----
+zones | dates | numbers
+60 | 60 | 60
+SELECT 1
+
+-- Functions, casts and operators over the batches of a long scan: NULLs, an error in a row that is not asked for, and large operands.
+CREATE TABLE batched AS SELECT n, nullif('row ' || n, 'row 7') AS label, timestamptz '2024-03-30 00:00+00' + n * interval '1 minute' AS at FROM generate_series(1, 3000) n
+----
+SELECT 3000
+
+SELECT count(initcap(label) || n), max(to_char(at AT TIME ZONE 'Europe/Berlin', 'DD HH24:MI')), count(concat(label, NULL)), sum(length(repeat(label, 2000)))
+FROM batched WHERE to_hex(n) <> 'ff'
+----
+count | max | count | sum
+2998 | 31 23:59 | 2999 | 45762000
+SELECT 1
+
+SELECT sqrt(3 - n) FROM batched LIMIT 3
+----
+sqrt
+1.4142135623730951
+1
+0
+SELECT 3
+
+SELECT sum(sqrt(3 - n)) FROM batched
+----
+ERROR 2201F: cannot take square root of a negative number

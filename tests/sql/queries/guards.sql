@@ -111,7 +111,7 @@ x | g
 5 | 4
 SELECT 2
 
-# A cast of a typed constant fails only if its branch is taken. A literal without a type is read at once.
+-- A cast of a typed constant fails only if its branch is taken. A literal without a type is read at once.
 SELECT CASE WHEN 'a'::text ~ '^[0-9]$' THEN 'a'::text::int4 END AS a, CASE WHEN false THEN 99999::int2 ELSE 1 END AS b
 ----
 a | b
@@ -120,3 +120,5 @@ SELECT 1
 
 SELECT CASE WHEN false THEN 'a'::int4 END
 ----
+ERROR 22P02: invalid input syntax for type integer: "a"
+POSITION: 29

@@ -78,6 +78,27 @@ SELECT uuidv7('infinity')
 ----
 ERROR 22008: timestamp out of range for UUID version 7
 
+-- The examples of RFC 9562, the last time of version 7, and variants without a version.
+SELECT uuid_extract_version(id) AS version, uuid_extract_timestamp(id) AS at
+FROM unnest('{c232ab00-9414-11ec-b3c8-9f6bdeced846, 017f22e2-79b0-7cc3-98c4-dc0c0c07398f, 919108f7-52d1-4320-9bac-f847db4148a8,
+    ffffffff-ffff-7fff-bfff-ffffffffffff, 11111111-1111-1111-1111-111111111111, ffffffff-ffff-ffff-ffff-ffffffffffff, NULL}'::uuid[]) id
+----
+version | at
+1 | 2022-02-22 19:22:22+00
+7 | 2022-02-22 19:22:22+00
+4 | NULL
+7 | 10889-08-02 05:31:50.655+00
+NULL | NULL
+NULL | NULL
+NULL | NULL
+SELECT 7
+
+SELECT uuid_extract_timestamp(uuidv7()) BETWEEN now() - interval '1 minute' AND now() + interval '1 minute' AS is_recent
+----
+is_recent
+t
+SELECT 1
+
 -- pg_c_utf8 and the provider builtin order by code points.
 CREATE COLLATION points (provider = builtin, locale = 'C.UTF-8'); CREATE TABLE word (a text COLLATE pg_catalog.pg_c_utf8 UNIQUE, b text COLLATE points);
 INSERT INTO word VALUES ('é', 'é'), ('Z', 'Z'), ('a', 'a');

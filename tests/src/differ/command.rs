@@ -7,6 +7,7 @@
 //! One script per kind of difference, a summary, and exit code 1 if there was an unexplained one.
 
 use crate::differ::excuses;
+use crate::differ::outliers::OutlierReport;
 use crate::differ::planning::{PlanningMode, StatisticsMode};
 use crate::differ::run::{Limits, Report};
 use crate::differ::scenario::coverage;
@@ -58,6 +59,9 @@ struct Arguments {
     /// Rules of the optimizer that are switched off, with commas between them; `random` for other ones with each seed.
     #[arg(long, value_name = "RULES")]
     rules_off: Option<String>,
+    /// Compare the rows that are read instead of the answers, on tables of so many rows, such as 2000.
+    #[arg(long, value_name = "ROWS", conflicts_with_all = ["operator_memory", "statistics", "rules_off"])]
+    reads: Option<usize>,
 }
 
 #[derive(clap::Subcommand, Debug)]
@@ -131,6 +135,7 @@ pub async fn main() -> ExitCode {
     let outcome = match &arguments.command {
         Some(Command::Stories(stories)) => play(stories).await,
         Some(Command::Interleavings(interleavings)) => interleave(interleavings).await,
+        None if let Some(rows) = arguments.reads => compare_reads(&arguments, rows).await,
         None => compare(&arguments).await,
     };
     match outcome {
@@ -168,6 +173,22 @@ async fn compare(arguments: &Arguments) -> Result<bool, String> {
     }
     summary(&report);
     Ok(report.differences.is_empty())
+}
+
+/// Whether no statement reads many more rows than in PostgreSQL.
+async fn compare_reads(arguments: &Arguments, rows: usize) -> Result<bool, String> {
+    let scratch = if arguments.postgres.is_none() { start_postgres()? } else { None };
+    let postgres = arguments.postgres.clone().or(scratch.as_ref().map(PostgresServer::address));
+    let postgres = postgres.ok_or("--reads needs PostgreSQL")?;
+    let mut report = OutlierReport::default();
+    for seed in arguments.seeds.chosen(USUAL_SEEDS) {
+        let known = report.scripts.len();
+        let ran = report.run(&postgres, seed, arguments.statements, rows).await;
+        ran.map_err(|error| format!("seed {seed}: {error}"))?;
+        report.scripts[known..].iter().for_each(|script| println!("{script}"));
+    }
+    println!("{} statements compared, {} of them read too many rows", report.compared, report.scripts.len());
+    Ok(report.scripts.is_empty())
 }
 
 fn start_postgres() -> Result<Option<PostgresServer>, String> {

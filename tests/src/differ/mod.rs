@@ -10,6 +10,7 @@
 //!                                               answer    when two answers differ;  excuses  which differences are acceptable
 //!                                               planning  random statistics, and rules that are switched off
 //!   run       a seed from its scene to what was found;  stage  the checks;  shrink  the smallest case that still differs
+//!   outliers  statements for which Quorate reads many more rows than PostgreSQL
 //!   command   the program `differ`
 //! ```
 //! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants
@@ -36,6 +37,7 @@ mod correlation;
 pub mod excuses;
 pub mod grammar;
 mod merge;
+pub mod outliers;
 pub mod planning;
 pub mod query;
 mod recursion;

@@ -70,6 +70,27 @@ impl Dataset {
         scene
     }
 
+    /// The scene with so many rows in each table, and no constraints but its keys. Integers and texts get enough values
+    /// for an index to pay.
+    pub fn enlarged(mut self, seed: u64, count: usize) -> Dataset {
+        let rng = &mut StdRng::seed_from_u64(seed);
+        for table in &mut self.tables {
+            table.constraints.retain(|constraint| constraint.starts_with("PRIMARY KEY"));
+            let mut value = |id: usize, column: &Column| {
+                let number = rng.random_range(0..=count / 4);
+                let usual = pick(rng, known(column.ty).values);
+                Some(match column.ty {
+                    _ if column.name == "id" => id.to_string(),
+                    "int4" | "int8" | "numeric" => number.to_string(),
+                    "text" if number > 10 => format!("word {number}"),
+                    _ => usual.to_owned(),
+                })
+            };
+            table.rows = (0..count).map(|id| table.columns.iter().map(|column| value(id, column)).collect()).collect();
+        }
+        self
+    }
+
     /// DDL and rows.
     pub fn statements(&self, layout: PhysicalLayout) -> Vec<String> {
         let mut statements = Vec::new();

@@ -74,7 +74,7 @@ async fn smaller_statement(stage: &mut ComparedDatabases, found: &mut Reproducti
 }
 
 /// Smaller trees with their texts, the shortest last.
-fn by_length(tree: &StatementTree) -> Vec<(String, StatementTree)> {
+pub(super) fn by_length(tree: &StatementTree) -> Vec<(String, StatementTree)> {
     let mut found: Vec<(String, StatementTree)> =
         tree.smaller().into_iter().map(|tree| (tree.text(RenderVariant::Written).sql, tree)).collect();
     found.indirect_sort_by_key(|(text, _)| std::cmp::Reverse(text.len()));

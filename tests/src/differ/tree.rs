@@ -258,7 +258,7 @@ impl StatementText {
 
     /// Whether the answer has rows, or only says how many were written.
     pub fn returns_rows(&self) -> bool {
-        let is_query = ["SELECT", "WITH", "(", "VALUES"].iter().any(|word| self.sql.starts_with(word));
+        let is_query = ["SELECT", "WITH", "(", "VALUES", "EXPLAIN"].iter().any(|word| self.sql.starts_with(word));
         is_query || self.sql.contains(" RETURNING ")
     }
 

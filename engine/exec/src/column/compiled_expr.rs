@@ -1,20 +1,26 @@
-//! `CompiledExpr`: an expression over batches at the gateway. Its kernel runs if it has one; if it has none, or the kernel gives up,
-//! the row evaluator takes the batch.
+//! `CompiledExpr`: an expression over batches at the gateway. A kernel computes it, or else an `Operation`. If it has neither, or
+//! they give up, the row evaluator takes the batch.
 
 use super::batch::ColumnBatch;
 use super::kernel::{Kernel, KernelDecoder, membership_kernel};
+use super::operations::Operation;
 use super::vector::ColumnVector;
 use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::FragmentCompiler;
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
-use quorate_types::{Type, Value};
+use quorate_types::{Type, Value, interrupt};
 use std::borrow::Cow;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The compiled form of an expression. Each call takes the expression again: an execution identifies the parts of its
 /// program by address (`eval/execution_cache.rs`), so they are never copied.
 pub struct CompiledExpr {
     kernel: Option<Kernel>,
+    operation: Option<Operation>,
+    /// Whether the operation has given up on a batch. It is not tried again, since its work would be done twice.
+    has_given_up: AtomicBool,
     slots: Vec<usize>,
 }
 
@@ -41,8 +47,21 @@ impl CompiledExpr {
             });
             slots.sort_unstable();
             slots.dedup();
-            CompiledExpr { kernel: compile(expr, context.env), slots }
+            let kernel = compile(expr, context.env);
+            let operation =
+                if kernel.is_some() { None } else { Operation::new(expr, &|part| compile(part, context.env), 0) };
+            CompiledExpr { kernel, operation, has_given_up: AtomicBool::new(false), slots }
         })
+    }
+
+    fn values_by_operation(&self, expr: &Expr, batch: &ColumnBatch, rows: &[u32], env: &Env) -> Option<ColumnVector> {
+        let operation = self.operation.as_ref()?;
+        if rows.is_empty() || self.has_given_up.load(Ordering::Relaxed) {
+            return None;
+        }
+        let values = operation.values(expr, batch, rows, env, &mut ValueBudget::default());
+        self.has_given_up.store(values.is_none(), Ordering::Relaxed);
+        values.map(Cow::into_owned)
     }
 
     /// The values of `expr` in the selected `rows`.
@@ -56,12 +75,16 @@ impl CompiledExpr {
         if let Some(values) = self.kernel.as_ref().and_then(|kernel| kernel.values(batch, rows)) {
             return Ok(values);
         }
+        if let Some(values) = self.values_by_operation(expr, batch, rows, context.env) {
+            interrupt::spend_and_yield(rows.len()).await?;
+            return Ok(Cow::Owned(values));
+        }
         let (mut row, mut values) = (vec![Value::Null; batch.columns.len()], ColumnVector::default());
         // A batch has a bounded number of rows, but each computed value may be of any size.
         let mut memory = context.new_memory_charge("computed values");
         for number in rows {
             self.load(batch, *number, &mut row);
-            let value = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
+            let value = context.value(expr, &row).await?;
             if value.heap_size() > 0 {
                 memory.charge([&value], 0)?;
             }
@@ -80,6 +103,11 @@ impl CompiledExpr {
     ) -> Result<Vec<u32>> {
         if let Some(selected) = self.kernel.as_ref().and_then(|kernel| kernel.select(batch, rows)) {
             return Ok(selected);
+        }
+        if let Some(truths) = self.values_by_operation(expr, batch, rows, context.env) {
+            interrupt::spend_and_yield(rows.len()).await?;
+            let chosen = rows.iter().enumerate().filter(|(at, _)| truths.value(*at).is_true());
+            return Ok(chosen.map(|(_, row)| *row).collect());
         }
         let (mut row, mut selected) = (vec![Value::Null; batch.columns.len()], Vec::new());
         for number in rows {

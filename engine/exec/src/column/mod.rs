@@ -2,7 +2,8 @@
 //!
 //! ```text
 //!   data        vector.rs (one column), texts.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns)
-//!   kernels     kernel/ (expressions over a batch), compiled_expr.rs (a kernel, or else the row evaluator)
+//!   kernels     kernel/ (expressions over a batch), operations.rs (those that need the session),
+//!               compiled_expr.rs (one of these, or else the row evaluator)
 //!   state       groups.rs (keys to numbers), partial.rs (counts, sums, extremes), sorter.rs (order), key_filter.rs
 //!   operators   ../operator/column/
 //! ```
@@ -17,6 +18,7 @@ pub(crate) mod compiled_expr;
 mod groups;
 mod kernel;
 mod key_filter;
+mod operations;
 mod partial;
 mod sorter;
 mod stored;

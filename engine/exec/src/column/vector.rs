@@ -180,6 +180,27 @@ impl FromIterator<Value> for ColumnVector {
     }
 }
 
+/// Applies a function to the values that the inputs have in each of their `count` rows; `None` if it gives up on one.
+pub fn map_rows(
+    inputs: &[Cow<'_, ColumnVector>],
+    count: usize,
+    mut function: impl FnMut(&[Value]) -> Option<Value>,
+) -> Option<ColumnVector> {
+    let mut args = vec![Value::Null; inputs.len()];
+    let mut results = ColumnVector::default();
+    for row in 0..count {
+        for (arg, input) in args.iter_mut().zip(inputs) {
+            match &**input {
+                ColumnVector::Repeated(..) if row > 0 => {}
+                ColumnVector::Words(words) if !words.nulls.contains(row) => *arg = words.kind.value(words.words[row]),
+                other => *arg = other.value(row).into_owned(),
+            }
+        }
+        results.push(function(&args)?);
+    }
+    Some(results)
+}
+
 impl ColumnVector {
     pub fn nulls(rows: usize) -> ColumnVector {
         ColumnVector::Repeated(Value::Null, rows)

@@ -26,6 +26,16 @@ impl<'a> std::ops::Deref for SessionFunctionCall<'a> {
     }
 }
 
+/// Counts the work of going through long arguments.
+#[inline]
+pub(crate) fn spend_on_arguments(function: Function, args: &[Value]) -> Result<()> {
+    let steps = args.iter().map(work_bytes).sum::<usize>() / 64;
+    if steps > 0 && !quorate_function::array::reads_shape_only(function) {
+        interrupt::spend(steps)?;
+    }
+    Ok(())
+}
+
 /// Calls a function over a row.
 pub(super) fn call_built_in(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Value]) -> Result<Value> {
     // `eval_all` would release the memory of the arguments before the call.
@@ -46,10 +56,7 @@ pub(super) fn call_built_in(env: &Env, function: Function, exprs: &[Expr], ty: &
         Some(_) if function.name() != "format" => return Ok(Value::Null),
         _ => {}
     }
-    let steps = args.iter().map(work_bytes).sum::<usize>() / 64;
-    if steps > 0 && !quorate_function::array::reads_shape_only(function) {
-        interrupt::spend(steps)?;
-    }
+    spend_on_arguments(function, &args)?;
     let arg_types = &|index: usize| fixed.get(index).map(Expr::ty).or(spread);
     let values = quorate_function::Call { args: &args, arg_types, ty, types: &env.types, regexes: &env.regexes };
     let call = &SessionFunctionCall { values, exprs, env };

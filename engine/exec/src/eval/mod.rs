@@ -47,6 +47,7 @@ mod upcalls;
 pub(crate) use authority::as_table_owner;
 pub use authority::{HasEnv, OwnerRoleGuard, as_owner};
 pub use call::SessionFunctionCall;
+pub(crate) use call::spend_on_arguments;
 pub use context::{Context, CteSpools};
 pub(crate) use env::SequenceDraw;
 pub use env::{Env, EvalEffects, SessionInfo, SessionSequences};
@@ -54,6 +55,7 @@ pub use nested_future::NestedFuture;
 pub(crate) use nested_future::deeper;
 pub(crate) use nesting::recompute_derived_state;
 pub use nesting::{CallNesting, NestedEffects, undo_call_effects};
+pub(crate) use operator_kernel::apply_operator;
 pub use upcalls::{CallTransaction, TriggerCall, Upcalls};
 
 use quorate_function::json;
@@ -183,10 +185,7 @@ impl Env {
             }
             Expr::Binary { op, left, right, .. } => {
                 let (left, right) = (self.eval_borrowed(left, row)?, self.eval_borrowed(right, row)?);
-                if left.is_null() || right.is_null() {
-                    return operator_kernel::apply_with_null_operand(*op, &left, &right, expr.ty());
-                }
-                operator_kernel::apply_binary_operator(*op, &left, &right, expr, &self.types)
+                apply_operator(*op, &left, &right, expr, &self.types)
             }
             Expr::Negate { input, .. } => {
                 let value = self.eval_borrowed(input, row)?;
@@ -356,6 +355,10 @@ impl Env {
     fn subscript(&self, array: &Expr, indexes: &[Expr], row: &[Value]) -> Result<Value> {
         let array = self.eval_borrowed(array, row)?;
         let Some(array) = as_array(&array) else { return Ok(Value::Null) };
+        if let [index] = indexes {
+            let place = self.eval_borrowed(index, row)?.as_i64();
+            return Ok(place.and_then(|place| array.get(&[place])).cloned().unwrap_or(Value::Null));
+        }
         let mut places = Vec::with_capacity(indexes.len());
         for index in indexes {
             match self.eval_borrowed(index, row)?.as_i64() {

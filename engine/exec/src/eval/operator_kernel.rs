@@ -1,4 +1,4 @@
-//! Binary operators other than comparisons, over values that are not NULL.
+//! Binary operators other than comparisons.
 
 use super::as_array;
 use quorate_function::{array, json, jsonb_text, math};
@@ -10,7 +10,7 @@ use quorate_types::{Type, TypeContext, Value};
 
 /// The result when a side is NULL: NULL, except for arrays: NULL is an element like others, and a missing array an
 /// empty one.
-pub fn apply_with_null_operand(op: Operator, left: &Value, right: &Value, ty: &Type) -> Result<Value> {
+fn apply_with_null_operand(op: Operator, left: &Value, right: &Value, ty: &Type) -> Result<Value> {
     match (op, left, right) {
         (Operator::ArrayCat, array @ Value::Array(_), Value::Null)
         | (Operator::ArrayCat, Value::Null, array @ Value::Array(_)) => Ok(array.clone()),
@@ -21,13 +21,16 @@ pub fn apply_with_null_operand(op: Operator, left: &Value, right: &Value, ty: &T
 }
 
 /// `left op right`.
-pub fn apply_binary_operator(
-    op: Operator,
-    left: &Value,
-    right: &Value,
-    expr: &Expr,
-    types: &TypeContext,
-) -> Result<Value> {
+#[inline]
+pub fn apply_operator(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &TypeContext) -> Result<Value> {
+    if left.is_null() || right.is_null() {
+        return apply_with_null_operand(op, left, right, expr.ty());
+    }
+    apply_binary_operator(op, left, right, expr, types)
+}
+
+/// Neither side is NULL.
+fn apply_binary_operator(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &TypeContext) -> Result<Value> {
     match op {
         Operator::Add => arith::eval(ArithOp::Add, left, right, types),
         Operator::Sub => arith::eval(ArithOp::Sub, left, right, types),

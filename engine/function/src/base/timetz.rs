@@ -5,7 +5,7 @@ use crate::{Builtin, Call, builtin};
 use quorate_types::datetime::{self, DAY, Moment, SECOND};
 use quorate_types::error::Result;
 use quorate_types::named::base::timetz::TimeTz;
-use quorate_types::{Numeric, Value, Zone};
+use quorate_types::{Numeric, Value};
 
 pub(super) const OPERATORS: &[(&str, &str)] = &[
     ("+", "timetz_pl_interval"),
@@ -32,7 +32,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         combine_with_date(c.arg(1), timetz_argument(c, 0))
     }),
     builtin("timezone(text, timetz) -> timetz", Stable, |c| {
-        Ok(with_offset(timetz_argument(c, 1), TimeTz::at(c.types.now, &Zone::by_name(c.text(0))?).offset))
+        Ok(with_offset(timetz_argument(c, 1), TimeTz::at(c.types.now, &*c.zone(0)?).offset))
     }),
     builtin("timezone(interval, timetz) -> timetz", Immutable, |c| {
         Ok(with_offset(timetz_argument(c, 1), (interval_time_micros(c, 0)? / SECOND) as i32))

@@ -1,4 +1,4 @@
-//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562). The built-in `uuidv7()` has its layout here too.
+//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562). The built-in functions that know their layout are here too.
 
 use crate::Volatility::{Immutable, Volatile};
 use crate::hosted::{SessionFn, session_builtin};
@@ -11,8 +11,9 @@ use sha2::Digest;
 const UUID_EPOCH_OFFSET_MICROS: i64 = 13_165_977_600_000_000;
 /// The clock of version 7 counts the twelve bits after its milliseconds too.
 const TICKS_PER_MILLISECOND: i128 = 1 << 12;
-/// The ticks from 1970, when that clock begins, to 2000-01-01.
-const TICKS_BEFORE_2000: i128 = 946_684_800_000 * TICKS_PER_MILLISECOND;
+/// The time from 1970, when that clock begins, to 2000-01-01.
+const MILLISECONDS_BEFORE_2000: i64 = 946_684_800_000;
+const TICKS_BEFORE_2000: i128 = MILLISECONDS_BEFORE_2000 as i128 * TICKS_PER_MILLISECOND;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     session_builtin(
@@ -29,6 +30,34 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("uuid-ossp.uuid_ns_oid() -> uuid", Immutable, |_| Ok(namespace(2))),
     builtin("uuid-ossp.uuid_ns_x500() -> uuid", Immutable, |_| Ok(namespace(4))),
 ];
+
+/// The functions that need no extension.
+pub(crate) static EXTRACTING_BUILTINS: &[Builtin] = &[
+    builtin("uuid_extract_timestamp(uuid) -> timestamptz", Immutable, |c| {
+        Ok(extract_timestamp(c.arg(0)).map_or(Value::Null, Value::Timestamptz))
+    }),
+    builtin("uuid_extract_version(uuid) -> int2", Immutable, |c| {
+        Ok(standard_uuid(c.arg(0)).map_or(Value::Null, |(version, _)| Value::Int2(version.into())))
+    }),
+];
+
+/// The version and the bytes of a UUID of the variant that RFC 9562 defines. Other variants have no version.
+fn standard_uuid(value: &Value) -> Option<(u8, &[u8; 16])> {
+    let Value::Uuid(bytes) = value else { return None };
+    (bytes[8] & 0xc0 == 0x80).then_some((bytes[6] >> 4, bytes))
+}
+
+/// The time in a UUID of version 1 or 7. Of version 7 only the milliseconds count, since its next bits may be random.
+fn extract_timestamp(value: &Value) -> Option<i64> {
+    match standard_uuid(value)? {
+        (1, bytes) => {
+            let ticks = i64::from_be_bytes([6, 7, 4, 5, 0, 1, 2, 3].map(|at| bytes[at])) & ((1 << 60) - 1);
+            Some(ticks / 10 - UUID_EPOCH_OFFSET_MICROS)
+        }
+        (7, bytes) => Some(((u128::from_be_bytes(*bytes) >> 80) as i64 - MILLISECONDS_BEFORE_2000) * 1_000),
+        _ => None,
+    }
+}
 
 fn namespace(number: u128) -> Value {
     Value::Uuid((0x6ba7_b810_9dad_11d1_80b4_00c0_4fd4_30c8_u128 | number << 96).to_be_bytes())

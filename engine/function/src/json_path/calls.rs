@@ -41,7 +41,7 @@ fn evaluate_path<T>(
     returns_items: bool,
     run: impl FnOnce(&PathEvaluator<'_, '_>, &Expr) -> PathResult<T>,
 ) -> Result<Option<T>> {
-    let compiled = call.regexes.json_paths.get(call.text(1))?;
+    let compiled = call.regexes.arguments().json_paths.get(call.text(1), super::CompiledPath::parse)?;
     let (path, root) = (&compiled.path, compiled.parse_reachable_parts(call.arg(0), returns_items)?);
     let (given, none) = (call.optional_arg(2).map(json_tree).transpose()?, Json::Object(Vec::new()));
     let variables = given.as_deref().unwrap_or(&none);

@@ -7,50 +7,32 @@
 //! need the whole document.
 
 use super::{Accessor, Expr};
+use crate::cache::MAX_CACHED_TEXT_BYTES;
 use crate::json::json_tree;
 use quorate_types::error::Result;
 use quorate_types::json::Selection;
 use quorate_types::jsonpath::{self, Invocation, JsonPath, Method};
 use quorate_types::{Json, Value, stack};
-use std::cell::RefCell;
 use std::sync::Arc;
 
-const MAX_CACHED_PATHS: usize = 16;
-/// A longer path is neither cached nor searched for names.
-const MAX_PATH_BYTES: usize = 1 << 10;
-
-/// The paths that a statement has used, the newest last.
-#[derive(Debug, Default)]
-pub(crate) struct PathCache(RefCell<Vec<(String, Arc<CompiledPath>)>>);
-
 #[derive(Debug)]
-pub(super) struct CompiledPath {
+pub(crate) struct CompiledPath {
     pub path: JsonPath<Invocation>,
     /// The keys that the path names; `None` if it may reach any member.
     keys: Option<Vec<String>>,
 }
 
-impl PathCache {
-    pub(super) fn get(&self, text: &str) -> Result<Arc<CompiledPath>> {
-        let mut cached = self.0.borrow_mut();
-        if let Some((_, compiled)) = cached.iter().find(|(known, _)| known == text) {
-            return Ok(compiled.clone());
-        }
+impl CompiledPath {
+    pub(super) fn parse(text: &str) -> Result<CompiledPath> {
         let path = jsonpath::parse_whole(text)?;
-        if text.len() > MAX_PATH_BYTES {
-            return Ok(Arc::new(CompiledPath { path, keys: None }));
+        // A path that is parsed for each row is not searched for names.
+        if text.len() > MAX_CACHED_TEXT_BYTES {
+            return Ok(CompiledPath { path, keys: None });
         }
         let mut keys = Vec::new();
-        let compiled = Arc::new(CompiledPath { keys: add_keys(&path.root, &mut keys).map(|()| keys), path });
-        if cached.len() == MAX_CACHED_PATHS {
-            cached.remove(0);
-        }
-        cached.push((text.to_owned(), compiled.clone()));
-        Ok(compiled)
+        Ok(CompiledPath { keys: add_keys(&path.root, &mut keys).map(|()| keys), path })
     }
-}
 
-impl CompiledPath {
     /// A tree on which the path has the same items as on `document`. Objects among them are whole only if they `are_returned`.
     pub fn parse_reachable_parts(&self, document: &Value, are_returned: bool) -> Result<Arc<Json>> {
         let returned = if are_returned { last_key(&self.path.root).map(Some) } else { Some(None) };

@@ -15,7 +15,7 @@ mod datetime;
 mod method;
 
 pub(crate) use calls::BUILTINS;
-pub(crate) use compiled::PathCache;
+pub(crate) use compiled::CompiledPath;
 
 use crate::Call;
 use datetime::PathDateTime;

@@ -16,13 +16,14 @@ mod translate;
 pub use flags::RegexFlags;
 pub use similar::similar_to;
 
+use crate::cache::ParsedArguments;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use regex_automata::meta::Regex;
 use regex_automata::util::captures::Captures;
 use regex_automata::{Anchored, Input, MatchKind};
 use simulate::Automaton;
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::sync::{Arc, OnceLock};
 use translate::{TranslatedPattern, translate};
 
@@ -37,11 +38,15 @@ const MAX_REGEX_LIBRARY_COST: usize = 1 << 24;
 #[derive(Debug, Default)]
 pub struct RegexCache {
     compiled: RefCell<Vec<(String, RegexFlags, Arc<Pattern>)>>,
-    /// The patterns of SQL/JSON, which live as long.
-    pub(crate) json_paths: crate::json_path::PathCache,
+    /// Formats, zones and other parsed arguments, which live as long. Most statements have none.
+    arguments: OnceCell<Box<ParsedArguments>>,
 }
 
 impl RegexCache {
+    pub(crate) fn arguments(&self) -> &ParsedArguments {
+        self.arguments.get_or_init(Box::default)
+    }
+
     /// Whether `pattern` matches somewhere in `text`.
     pub fn is_match(&self, pattern: &str, flags: RegexFlags, text: &str) -> Result<bool> {
         self.get(pattern, flags)?.is_match(text)

@@ -71,12 +71,8 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         .with_setting(DEFAULT_CONFIG_SETTING),
     builtin("get_current_ts_config() -> regconfig", Stable, |c| Ok(Value::Oid(configuration(c.arg(0))?.oid())))
         .with_setting(DEFAULT_CONFIG_SETTING),
-    builtin("ts_match_vq(tsvector, tsquery) -> bool", Immutable, |c| {
-        matching::matches(c.arg(0), &TsQuery::of(c.arg(1))?)
-    }),
-    builtin("ts_match_qv(tsquery, tsvector) -> bool", Immutable, |c| {
-        matching::matches(c.arg(1), &TsQuery::of(c.arg(0))?)
-    }),
+    builtin("ts_match_vq(tsvector, tsquery) -> bool", Immutable, |c| matching::matches(c.arg(0), &*c.text_query(1)?)),
+    builtin("ts_match_qv(tsquery, tsvector) -> bool", Immutable, |c| matching::matches(c.arg(1), &*c.text_query(0)?)),
     builtin("ts_match_tq(text, tsquery) -> bool", Stable, |c| {
         matching::matches(&to_vector(configuration(c.arg(2))?, [c.text(0)], 0)?, &TsQuery::of(c.arg(1))?)
     })

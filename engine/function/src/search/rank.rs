@@ -8,6 +8,7 @@ use quorate_types::search::{
     Lexeme, MAX_WORD_POSITION, QueryNode, QueryOp, QueryOperand, QueryTerm, TsQuery, WordPosition, lexemes,
 };
 use quorate_types::{Value, interrupt};
+use std::sync::Arc;
 
 /// The weights of D, C, B and A unless others are given.
 const DEFAULT_WEIGHTS: [f32; 4] = [0.1, 0.2, 0.4, 1.0];
@@ -18,7 +19,7 @@ const SUM_OF_INVERSE_SQUARES: f64 = 1.644_934_066_85;
 struct RankArguments<'v> {
     weights: [f32; 4],
     words: Vec<Lexeme<'v>>,
-    query: TsQuery,
+    query: Arc<TsQuery>,
     /// One bit for each quantity that the rank is divided by.
     normalization: i64,
 }
@@ -29,7 +30,7 @@ impl<'v> RankArguments<'v> {
             Value::Array(given) => (weights(given.values())?, 1),
             _ => (DEFAULT_WEIGHTS, 0),
         };
-        let (words, query) = (lexemes(call.arg(at)).collect(), TsQuery::of(call.arg(at + 1))?);
+        let (words, query) = (lexemes(call.arg(at)).collect(), call.text_query(at + 1)?);
         Ok(RankArguments { weights, words, query, normalization: call.int(at + 2) })
     }
 
@@ -49,8 +50,11 @@ impl<'v> RankArguments<'v> {
     fn normalization_divisors(&self, log_of_length: fn(f64) -> f64, closeness: f64) -> impl Iterator<Item = f64> {
         let length = self.words.iter().map(|word| word.positions().len().max(1)).sum::<usize>() as f64;
         let distinct = self.words.len() as f64;
-        let all = [log_of_length(length + 1.0), length, closeness, distinct, (distinct + 1.0).log2()];
         let asked = self.normalization;
+        let all = match asked {
+            0 => [0.0; 5],
+            _ => [log_of_length(length + 1.0), length, closeness, distinct, (distinct + 1.0).log2()],
+        };
         all.into_iter().zip(0..).filter(move |(by, bit)| asked >> bit & 1 == 1 && *by > 0.0).map(|(by, _)| by)
     }
 

@@ -14,6 +14,7 @@ mod read_date;
 mod read_number;
 
 pub use date::{interval_to_char, moment_to_char};
-pub use number::{NumberToFormat, number_to_char};
+pub use number::{NumberFormat, NumberToFormat, number_to_char};
+pub use picture::DateFormat;
 pub use read_date::{parse_datetime, parse_datetime_strict};
 pub use read_number::to_number;

@@ -3,9 +3,10 @@
 //! The digits are first rounded to the digit positions of the format. Then the format is walked position by position,
 //! which decides for each whether it shows a digit, a zero, a blank or nothing, and where the sign goes.
 
-use super::picture::{LetterCase, ordinal_ending};
+use super::picture::{LetterCase, ordinal_ending, starts_with_lowercase};
 use quorate_types::Numeric;
 use quorate_types::error::{Error, Result, SqlState};
+use std::borrow::Cow;
 
 /// A pattern of a number format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +35,7 @@ pub(super) enum SignPosition {
 
 /// A number format.
 #[derive(Clone, Debug, Default)]
-pub(super) struct NumberFormat {
+pub struct NumberFormat {
     pub(super) parts: Vec<NumberPattern>,
     /// Digit positions before the point.
     pub(super) before: usize,
@@ -62,26 +63,22 @@ pub(super) struct NumberFormat {
 }
 
 /// Spellings, in both cases; the longer before the shorter that they begin with.
-const PATTERN_SPELLINGS: [&str; 19] =
-    ["EEEE", "FM", "MI", "PL", "PR", "RN", "SG", "SP", "TH", ",", ".", "0", "9", "B", "C", "D", "G", "L", "S"];
+const PATTERN_SPELLINGS: [&str; 20] =
+    ["EEEE", "FM", "MI", "PL", "PR", "RN", "SG", "SP", "TH", ",", ".", "0", "9", "B", "C", "D", "G", "L", "S", "V"];
 
 fn format_error(message: &'static str) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }
 
 impl NumberFormat {
-    pub(super) fn parse(text: &str) -> Result<NumberFormat> {
+    pub fn parse(text: &str) -> Result<NumberFormat> {
         let mut format = NumberFormat::default();
         let mut rest = text;
         let _budget = quorate_types::budget::ValueBudget::of(8 * text.len())?;
         while let Some(first) = rest.chars().next() {
             quorate_types::interrupt::spend(4)?;
-            let named = |name: &&&str| {
-                rest.starts_with(**name) || rest.get(..name.len()).is_some_and(|head| *head == name.to_lowercase())
-            };
-            if let Some(name) =
-                PATTERN_SPELLINGS.iter().find(|name| named(name)).or(Some(&"V").filter(|name| named(name)))
-            {
+            let is_next = |name: &&str| rest.starts_with(name) || starts_with_lowercase(rest, name);
+            if let Some(name) = PATTERN_SPELLINGS.into_iter().find(is_next) {
                 let case = if first.is_ascii_lowercase() { LetterCase::Lower } else { LetterCase::Upper };
                 rest = &rest[name.len()..];
                 format.take(name, case)?;
@@ -234,15 +231,18 @@ pub enum NumberToFormat {
 }
 
 /// `to_char(number, format)`
-pub fn number_to_char(number: &NumberToFormat, format: &str) -> Result<String> {
-    let mut format = NumberFormat::parse(format)?;
+pub fn number_to_char(number: &NumberToFormat, format: &NumberFormat) -> Result<String> {
     if format.roman {
-        return format_roman(number, &format);
+        return format_roman(number, format);
     }
     if format.scientific {
-        return format_scientific(number, &format);
+        return format_scientific(number, format);
     }
-    format.before += format.shift;
+    // Few calls change the number of digits, so the format is copied only for those.
+    let mut format = Cow::Borrowed(format);
+    if format.shift > 0 {
+        format.to_mut().before += format.shift;
+    }
     let text = match number {
         NumberToFormat::Exact(number) => {
             let moved = if format.shift == 0 {
@@ -256,7 +256,9 @@ pub fn number_to_char(number: &NumberToFormat, format: &str) -> Result<String> {
             let moved = number * 10f64.powi(format.shift as i32);
             let whole = if moved.is_finite() { format!("{:.0}", moved.abs()).len() } else { 8 };
             // No more digits than the type has.
-            format.behind = format.behind.min(kept.saturating_sub(whole));
+            if format.behind > kept.saturating_sub(whole) {
+                format.to_mut().behind = kept.saturating_sub(whole);
+            }
             match moved {
                 moved if moved.is_nan() => "NaN".to_string(),
                 moved if moved.is_infinite() => if moved > 0.0 { "Infinity" } else { "-Infinity" }.to_string(),
@@ -267,9 +269,9 @@ pub fn number_to_char(number: &NumberToFormat, format: &str) -> Result<String> {
     let (negative, digits) = text.strip_prefix('-').map_or((false, text.as_str()), |digits| (true, digits));
     let length = digits.find('.').unwrap_or(digits.len());
     let digits = if length > format.before {
-        format!("{}.{}", "#".repeat(format.before), "#".repeat(format.behind))
+        Cow::Owned(format!("{}.{}", "#".repeat(format.before), "#".repeat(format.behind)))
     } else {
-        digits.to_string()
+        Cow::Borrowed(digits)
     };
     Ok(NumberWriter::new(&format, digits.as_bytes(), format.before.saturating_sub(length), negative).run())
 }
@@ -409,7 +411,7 @@ impl<'a> NumberWriter<'a> {
             place: 0,
             places,
             inside: false,
-            out: String::new(),
+            out: String::with_capacity(format.parts.len() + 1),
         }
     }
 

@@ -152,8 +152,20 @@ pub enum FormatNode {
     Text(char),
 }
 
+/// A format of dates.
+#[derive(Debug)]
+pub struct DateFormat {
+    pub(super) nodes: Vec<FormatNode>,
+}
+
+impl DateFormat {
+    pub fn parse(text: &str) -> Result<DateFormat> {
+        parse_format_nodes(text).map(|nodes| DateFormat { nodes })
+    }
+}
+
 /// Cuts a format into nodes.
-pub fn parse_format_nodes(format: &str) -> Result<Vec<FormatNode>> {
+fn parse_format_nodes(format: &str) -> Result<Vec<FormatNode>> {
     let _budget = ValueBudget::of(format.len() * size_of::<FormatNode>())?;
     let mut nodes = Vec::new();
     let mut rest = format;
@@ -211,14 +223,20 @@ fn literal(c: char) -> FormatNode {
 }
 
 fn pattern_at(text: &str) -> Option<(&'static str, DatePattern, LetterCase)> {
-    let found = PATTERNS.iter().find(|(name, _)| text.starts_with(name));
-    if let Some((name, pattern)) = found {
-        let is_title = name.len() > 1 && name.as_bytes()[1].is_ascii_lowercase();
-        return Some((name, *pattern, if is_title { LetterCase::Title } else { LetterCase::Upper }));
+    let first = text.bytes().next().filter(u8::is_ascii_alphabetic)?;
+    let mut candidates = PATTERNS.iter().filter(|(name, _)| name.as_bytes()[0] == first.to_ascii_uppercase());
+    if first.is_ascii_lowercase() {
+        let (name, pattern) = candidates.find(|(name, _)| starts_with_lowercase(text, name))?;
+        return Some((name, *pattern, LetterCase::Lower));
     }
-    let lower = |name: &&str| text.get(..name.len()).is_some_and(|head| *head == name.to_ascii_lowercase());
-    let (name, pattern) = PATTERNS.iter().find(|(name, _)| lower(name))?;
-    Some((name, *pattern, LetterCase::Lower))
+    let (name, pattern) = candidates.find(|(name, _)| text.starts_with(name))?;
+    let is_title = name.as_bytes().get(1).is_some_and(u8::is_ascii_lowercase);
+    Some((name, *pattern, if is_title { LetterCase::Title } else { LetterCase::Upper }))
+}
+
+/// Whether a text begins with a name in lower case.
+pub(super) fn starts_with_lowercase(text: &str, name: &str) -> bool {
+    text.bytes().take(name.len()).eq(name.bytes().map(|byte| byte.to_ascii_lowercase()))
 }
 
 impl DatePattern {

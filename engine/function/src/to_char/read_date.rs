@@ -3,7 +3,7 @@
 //! A number takes as many digits as its pattern has, or all there are if no digits follow in the format. One space or mark of
 //! the format stands for any one of them in the text, or for none.
 
-use super::picture::{DatePattern, FormatField, FormatNode, parse_format_nodes};
+use super::picture::{DateFormat, DatePattern, FormatField, FormatNode};
 use quorate_types::datetime::{
     Civil, DAY, DAYS, EPOCH_JULIAN, HOUR, MINUTE, MONTHS, SECOND, check_timestamp, civil_from_days, days_from_civil,
     days_in_month, round_micros, timestamp_out_of_range,
@@ -66,17 +66,18 @@ struct DateReader<'a> {
 }
 
 /// Reads `text` by `format`; SQLSTATE 22007 or 22008.
-pub fn parse_datetime(text: &str, format: &str) -> Result<ParsedDateTime> {
-    let nodes = parse_format_nodes(format)?;
+pub fn parse_datetime(text: &str, format: &DateFormat) -> Result<ParsedDateTime> {
     let mut reader = DateReader { text, at: 0, found: ParsedFields::default() };
-    reader.run(&nodes)?;
+    reader.run(&format.nodes)?;
     reader.found.into_datetime(text)
 }
 
 /// Reads as the SQL standard does: the text must have every part of the format and nothing else. Also returns whether
 /// the format has a date and a time of day.
 pub fn parse_datetime_strict(text: &str, format: &str) -> Result<(ParsedDateTime, bool, bool)> {
-    let (nodes, mut has_date, mut has_time) = (parse_format_nodes(format)?, false, false);
+    let nodes = DateFormat::parse(format)?.nodes;
+    let mut has_date = false;
+    let mut has_time = false;
     let mut reader = DateReader { text, at: 0, found: ParsedFields::default() };
     let misfit =
         || Error::new(SqlState::INVALID_DATETIME_FORMAT, format!("\"{text}\" does not match the format \"{format}\""));

@@ -15,30 +15,19 @@ struct NumberReader<'a> {
     after_point: bool,
 }
 
-/// `to_number(text, format)`; `None` is NULL, for an empty format.
-pub fn to_number(text: &str, format: &str, types: &TypeContext) -> Result<Option<Value>> {
-    if format.is_empty() {
-        return Ok(None);
-    }
-    let format = NumberFormat::parse(format)?;
+/// `to_number(text, format)`
+pub fn to_number(text: &str, format: &NumberFormat, types: &TypeContext) -> Result<Value> {
     for (is_used, name) in [(format.scientific, "EEEE"), (format.roman, "RN")] {
         if is_used {
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("\"{name}\" not supported for input")));
         }
     }
-    let mut reader = NumberReader {
-        format: &format,
-        text,
-        sign: None,
-        digits: String::new(),
-        before: 0,
-        behind: 0,
-        after_point: false,
-    };
+    let mut reader =
+        NumberReader { format, text, sign: None, digits: String::new(), before: 0, behind: 0, after_point: false };
     reader.run();
     let digits = reader.digits.trim_end_matches('.');
-    let signed = format!("{}{digits}", reader.sign.map_or(String::new(), |sign| sign.to_string()));
-    let number = signed.parse::<Numeric>().map_err(|_| {
+    let parsed: Result<Numeric> = reader.sign.map_or_else(|| digits.parse(), |sign| format!("{sign}{digits}").parse());
+    let number = parsed.map_err(|_| {
         let message = format!("invalid input syntax for type numeric: \"{}{digits}\"", reader.sign.unwrap_or(' '));
         Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message)
     })?;
@@ -48,9 +37,9 @@ pub fn to_number(text: &str, format: &str, types: &TypeContext) -> Result<Option
     match number {
         Value::Numeric(number) if format.shift > 0 => {
             let factor = Numeric::from(10i64).power(&Numeric::from(-(format.shift as i64)))?;
-            Ok(Some(Value::Numeric(number.mul(&factor)?)))
+            Ok(Value::Numeric(number.mul(&factor)?))
         }
-        number => Ok(Some(number)),
+        number => Ok(number),
     }
 }
 

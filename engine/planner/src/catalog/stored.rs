@@ -52,6 +52,7 @@ pub enum SyntaxVersion {
     None,
     OfVersion5,
     OfVersion6,
+    OfVersion7,
 }
 
 /// Texts with the same meanings are equal, in whichever form they are stored.

@@ -16,6 +16,7 @@ pub(super) fn to_string_type(
     ctx: &TypeContext,
 ) -> Result<Value> {
     let rendered;
+    let mut digits = [0; 20];
     let text: &str = match value {
         Value::Text(text) => {
             if *to == Type::Text {
@@ -33,6 +34,11 @@ pub(super) fn to_string_type(
             }
         }
         Value::Int4(code) if *to == Type::InternalChar => return char_from_code(*code),
+        _ if from.is_integer()
+            && let Some(number) = value.as_i64() =>
+        {
+            crate::io::format::integer_text(number, &mut digits)
+        }
         other => {
             rendered = crate::budget::to_text_within_budget(other, from, ctx)?;
             &rendered

@@ -1,5 +1,7 @@
 //! Abbreviations of time zones in PostgreSQL's default list.
 
+use std::sync::LazyLock;
+
 /// Abbreviations and quarters of an hour east of UTC, in alphabetical order.
 const OFFSETS_IN_QUARTER_HOURS: &str = "\
 ACDT:42 ACSST:42 ACST:38 ACT:-20 ACWST:35 ADT:-12 AEDT:44 AESST:44 AEST:40 AFT:18 AKDT:-32 AKST:-36 ALMST:28 ALMT:24 \
@@ -24,23 +26,28 @@ ULAST UYST UZST WADT WDT WETDST WGST YEKST";
 
 /// Each abbreviation, its seconds east of UTC, and whether it is daylight saving time.
 pub fn all_abbreviations() -> impl Iterator<Item = (&'static str, i32, bool)> {
-    let known = OFFSETS_IN_QUARTER_HOURS.split(' ').filter_map(|entry| entry.split_once(':'));
-    known.filter_map(|(name, _)| {
+    entries(OFFSETS_IN_QUARTER_HOURS).filter_map(|(name, _)| {
         Some((name, abbreviation_offset(name)?, DST_ABBREVIATIONS.split(' ').any(|other| other == name)))
     })
 }
 
 /// Seconds east of UTC of an abbreviation, in any case.
 pub fn abbreviation_offset(word: &str) -> Option<i32> {
-    if word.eq_ignore_ascii_case("z") {
-        return Some(0);
-    }
-    let known = OFFSETS_IN_QUARTER_HOURS.split(' ').filter_map(|entry| entry.split_once(':'));
-    let (_, quarters) = known.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word))?;
-    Some(quarters.parse::<i32>().ok()? * 900)
+    static OFFSETS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| entries(OFFSETS_IN_QUARTER_HOURS).collect());
+    Some(look_up(&OFFSETS, word)?.parse::<i32>().ok()? * 900)
 }
 
-/// Abbreviations whose offset has changed, with the zones that give the offset at each time.
+fn entries(list: &'static str) -> impl Iterator<Item = (&'static str, &'static str)> {
+    list.split(' ').filter_map(|entry| entry.split_once(':'))
+}
+
+/// The value of an abbreviation, in any case, among entries in alphabetical order.
+fn look_up(entries: &[(&str, &'static str)], word: &str) -> Option<&'static str> {
+    let upper = || word.bytes().map(|byte| byte.to_ascii_uppercase());
+    entries.binary_search_by(|(name, _)| name.bytes().cmp(upper())).ok().map(|at| entries[at].1)
+}
+
+/// Abbreviations whose offset has changed, with the zones that give the offset at each time, in alphabetical order.
 const DYNAMIC_ABBREVIATIONS: &str = "\
 AMST:Asia/Yerevan ANAST:Asia/Anadyr ANAT:Asia/Anadyr ARST:America/Argentina/Buenos_Aires \
 ART:America/Argentina/Buenos_Aires AZST:Asia/Baku AZT:Asia/Baku CKT:Pacific/Rarotonga CLT:America/Santiago \
@@ -55,6 +62,6 @@ VOLT:Europe/Volgograd YAKST:Asia/Yakutsk YAKT:Asia/Yakutsk YEKT:Asia/Yekaterinbu
 
 /// The zone that gives the offset of an abbreviation, if that has changed.
 pub(super) fn dynamic_abbreviation_zone(word: &str) -> Option<&'static str> {
-    let mut known = DYNAMIC_ABBREVIATIONS.split(' ').filter_map(|entry| entry.split_once(':'));
-    known.find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, zone)| zone)
+    static ZONES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| entries(DYNAMIC_ABBREVIATIONS).collect());
+    look_up(&ZONES, word)
 }

@@ -39,17 +39,16 @@ impl Moment<'_> {
 
 /// The field called `field`; `None` is NULL (a field of an infinity that has no value).
 pub fn extract(field: &str, from: Moment<'_>) -> Result<Option<Numeric>> {
-    let lower = field.to_ascii_lowercase();
-    let name = canonical_field_name(&lower);
+    let name = canonical_field_name(field);
     let found = match from {
         Moment::Date(days) if is_infinite_date(days) => {
-            return extract_from_infinity(&lower, name, from, days > 0);
+            return extract_from_infinity(field, name, from, days > 0);
         }
         Moment::Timestamp(micros) | Moment::Timestamptz(micros, _) if is_infinite(micros) => {
-            return extract_from_infinity(&lower, name, from, micros > 0);
+            return extract_from_infinity(field, name, from, micros > 0);
         }
         Moment::Interval(interval) if interval.is_infinite() && interval_field(name, interval).is_some() => {
-            return extract_from_infinity(&lower, name, from, interval.months > 0);
+            return extract_from_infinity(field, name, from, interval.months > 0);
         }
         Moment::Date(days) => date_field(name, days),
         Moment::Time(micros) => time_field(name, micros),
@@ -59,7 +58,7 @@ pub fn extract(field: &str, from: Moment<'_>) -> Result<Option<Numeric>> {
     };
     match found {
         Some(number) => Ok(Some(number)),
-        None => Err(unsupported_field_error(&lower, name, from)),
+        None => Err(unsupported_field_error(field, name, from)),
     }
 }
 
@@ -72,7 +71,7 @@ pub fn extract_f64(field: &str, from: Moment<'_>) -> Result<Option<f64>> {
     Ok(extract(field, from)?.map(|number| number.to_f64()))
 }
 
-/// The singular name of a field; `""` if there is none of that name.
+/// The singular name of a field, in any case; `""` if there is none of that name.
 pub(super) fn canonical_field_name(field: &str) -> &'static str {
     match field {
         "microsecond" | "microseconds" | "us" | "usec" | "usecs" => "microseconds",
@@ -97,11 +96,13 @@ pub(super) fn canonical_field_name(field: &str) -> &'static str {
         "timezone" => "timezone",
         "timezone_hour" => "timezone_hour",
         "timezone_minute" => "timezone_minute",
+        _ if field.bytes().any(|byte| byte.is_ascii_uppercase()) => canonical_field_name(&field.to_ascii_lowercase()),
         _ => "",
     }
 }
 
 fn unsupported_field_error(field: &str, name: &str, from: Moment<'_>) -> Error {
+    let field = field.to_ascii_lowercase();
     let ty = from.sql_type().sql_name();
     if name.is_empty() {
         let message = format!("unit \"{field}\" not recognized for type {ty}");

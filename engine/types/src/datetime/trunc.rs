@@ -16,8 +16,7 @@ pub fn trunc_timestamp(unit: &str, micros: i64) -> Result<i64> {
 /// Cuts an instant down to `unit` of the zone's local time.
 pub fn trunc_timestamptz(unit: &str, micros: i64, zone: &Zone) -> Result<i64> {
     let local = utc_to_local(micros, zone);
-    if let Some(length) =
-        fixed_unit_micros(canonical_field_name(&unit.to_ascii_lowercase())).filter(|length| *length < DAY)
+    if let Some(length) = fixed_unit_micros(canonical_field_name(unit)).filter(|length| *length < DAY)
         && !is_infinite(micros)
     {
         // An hour that comes twice is two hours.
@@ -31,7 +30,7 @@ fn trunc_local(unit: &str, micros: i64, ty: &Type) -> Result<i64> {
     if is_infinite(micros) {
         return Ok(micros);
     }
-    let name = canonical_field_name(&unit.to_ascii_lowercase());
+    let name = canonical_field_name(unit);
     if let Some(length) = fixed_unit_micros(name) {
         return Ok(micros - micros.rem_euclid(length));
     }
@@ -77,7 +76,7 @@ pub fn trunc_interval(unit: &str, interval: Interval) -> Result<Interval> {
         // The unit must still be one that intervals have.
         return trunc_interval(unit, Interval::default()).map(|_| interval);
     }
-    let name = canonical_field_name(&unit.to_ascii_lowercase());
+    let name = canonical_field_name(unit);
     let (ty, Interval { months, days, micros }) = (&Type::INTERVAL, interval);
     if name == "day" {
         return Ok(Interval { months, days, micros: 0 });

@@ -49,6 +49,12 @@ impl Zone {
         Ok(Zone { zone: TimeZone::fixed(offset), name: format!("<{name}>{west}").into(), short: Some(name.into()) })
     }
 
+    /// Like [`Zone::fixed`], for conversions that never show the zone, and so need not pay for its name.
+    pub fn unnamed(seconds_east: i32) -> Result<Zone> {
+        let offset = Offset::from_seconds(seconds_east).map_err(|_| offset_out_of_range_error())?;
+        Ok(Zone { zone: TimeZone::fixed(offset), name: Text::default(), short: None })
+    }
+
     /// The zone of `AT TIME ZONE`: an abbreviation, an IANA name, or a POSIX rule; SQLSTATE 22023 otherwise.
     pub fn by_name(name: &str) -> Result<Zone> {
         if let Some(zone) = Zone::from_dynamic_abbreviation(name) {
@@ -81,11 +87,11 @@ impl Zone {
 
     /// The offset that the zone's abbreviation had last before an instant, or first after it. `usual` is the zone's own offset then.
     fn offset_of_abbreviation(&self, micros: i64, usual: i32) -> i32 {
+        let Some(short) = self.short.as_deref() else { return usual };
         let at = clamped_timestamp(unix_seconds(micros));
-        let Some(short) = self.short.as_deref().filter(|short| *short != self.zone.to_offset_info(at).abbreviation())
-        else {
+        if short == self.zone.to_offset_info(at).abbreviation() {
             return usual;
-        };
+        }
         // A rule of daylight saving time has no last change.
         let mut changes = self
             .zone

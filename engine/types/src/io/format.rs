@@ -68,7 +68,12 @@ impl Value {
 
 /// Appends an integer; the hot path of every result row.
 fn write_integer(value: i64, out: &mut String) {
-    let mut buffer = [0u8; 20];
+    out.push_str(integer_text(value, &mut [0; 20]));
+}
+
+/// The digits of an integer, in a buffer of the caller.
+#[inline]
+pub(crate) fn integer_text(value: i64, buffer: &mut [u8; 20]) -> &str {
     let mut at = buffer.len();
     let mut rest = value.unsigned_abs();
     loop {
@@ -83,7 +88,7 @@ fn write_integer(value: i64, out: &mut String) {
         at -= 1;
         buffer[at] = b'-';
     }
-    out.push_str(std::str::from_utf8(&buffer[at..]).unwrap_or(""));
+    std::str::from_utf8(&buffer[at..]).unwrap_or("")
 }
 
 fn write_object_name(oid: u32, ty: &Type, ctx: &TypeContext, out: &mut String) {

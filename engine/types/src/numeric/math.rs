@@ -15,6 +15,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::interrupt::{run_abortable, should_stop};
 use num_bigint::BigInt;
 use num_traits::{Signed, ToPrimitive};
+use std::sync::LazyLock;
 
 const LOG10_E: f64 = std::f64::consts::LOG10_E;
 const GUARD_DIGITS: u32 = 12;
@@ -208,7 +209,17 @@ fn exact_near_one(number: &Numeric, work: u32) -> BigInt {
     coefficient * pow10(work) / pow10(u32::from(scale))
 }
 
+/// `ln(10) * 10^digits`
 fn ln_ten(digits: u32) -> BigInt {
+    const KNOWN_DIGITS: u32 = 100;
+    static KNOWN: LazyLock<BigInt> = LazyLock::new(|| {
+        let digits =
+            "23025850929940456840179914546843642076011014886287729760333279009675726096773524802359972050895982983";
+        digits.bytes().fold(BigInt::from(0), |number, digit| number * 10u8 + (digit - b'0'))
+    });
+    if digits <= KNOWN_DIGITS {
+        return &*KNOWN / pow10(KNOWN_DIGITS - digits);
+    }
     ln_near_one(&(BigInt::from(10u8) * pow10(digits + 6)), digits + 6) / pow10(6)
 }
 

@@ -85,6 +85,21 @@ async fn version_4_stores_no_text_that_its_nodes_cannot_bind() {
 }
 
 #[tokio::test]
+async fn version_6_stores_no_call_of_a_function_that_its_nodes_lack() {
+    let directory = tempfile::tempdir().unwrap();
+    let node = found_at(6, directory.path(), &NodeOptions::memory()).await;
+    let db = node.db();
+    db.batch("CREATE TABLE t (id uuid DEFAULT uuidv7()); SELECT uuid_extract_version(id) FROM t").await.unwrap();
+    for sql in
+        ["CREATE INDEX ON t (uuid_extract_timestamp(id))", "CREATE VIEW v AS SELECT uuid_extract_version(uuidv7())"]
+    {
+        let refused = db.batch(sql).await.unwrap_err();
+        assert_eq!(refused.sqlstate(), Some(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE), "{sql}");
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
 async fn calls_in_bare_text_are_built_in() {
     let directory = tempfile::tempdir().unwrap();
     let node = upgraded(directory.path(), 3, "CREATE TABLE t (a varchar(9) CHECK (lower(a) <> 'it''''s'))").await;

@@ -1,7 +1,7 @@
 //! The values of a kernel in the selected rows of a batch.
 
 use super::super::batch::ColumnSource;
-use super::super::vector::{ColumnVector, WordColumn, WordKind};
+use super::super::vector::{ColumnVector, WordColumn, WordKind, map_rows};
 use super::{Kernel, words};
 use crate::eval::truth_to_value;
 use quorate_function::extension::vector::QueryVector;
@@ -63,18 +63,14 @@ fn apply_row_by_row(
     is_strict: bool,
     function: impl Fn(&[Value], &TypeContext) -> Result<Value>,
 ) -> Option<ColumnVector> {
-    let (types, mut args, mut results) =
-        (TypeContext::default(), Vec::with_capacity(inputs.len()), ColumnVector::default());
-    for row in 0..rows.len() {
-        args.clear();
-        args.extend(inputs.iter().map(|input| input.value(row).into_owned()));
+    let types = TypeContext::default();
+    map_rows(inputs, rows.len(), |args| {
         if args.iter().any(|arg| matches!(arg, Value::Numeric(number) if number.heap_size() > 0)) {
             return None;
         }
         let is_null = is_strict && args.iter().any(Value::is_null);
-        results.push(if is_null { Value::Null } else { function(&args, &types).ok()? });
-    }
-    Some(results)
+        if is_null { Some(Value::Null) } else { function(args, &types).ok() }
+    })
 }
 
 fn cast_values(input: Cow<'_, ColumnVector>, from: &Type, to: &Type, rows: &[u32]) -> Option<ColumnVector> {

@@ -1,4 +1,4 @@
-//! The built-in types and functions that cluster version 4 or 5 lacks.
+//! The built-in types and functions that cluster version 4, 5 or 6 lacks.
 //!
 //! A user's type may have the name of such a type, and keeps it. A text that uses one is marked, so that it is not stored
 //! beside nodes that could not bind it.
@@ -20,7 +20,7 @@ impl Binder<'_> {
 
     /// Notes that nodes of cluster version 5 cannot bind the text.
     pub(in crate::binder) fn note_needs_version_6(&self) {
-        self.record_note(|notes| notes.addition = SyntaxVersion::OfVersion6);
+        self.record_note(|notes| notes.addition = notes.addition.max(SyntaxVersion::OfVersion6));
     }
 
     /// Like [`Binder::note_needs_version_5`], if `is_addition` holds. It is asked only while notes are taken.
@@ -47,6 +47,9 @@ impl Binder<'_> {
         let is_later_overload = choice.name == "age" && choice.args == [Some(Type::Xid)];
         if is_later_overload || !version5::knows_function(choice.name) {
             self.note_needs_version_6();
+        }
+        if version5::FUNCTIONS_AFTER_VERSION6.contains(&choice.name) {
+            self.record_note(|notes| notes.addition = SyntaxVersion::OfVersion7);
         }
     }
 

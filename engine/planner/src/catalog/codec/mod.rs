@@ -12,8 +12,9 @@ mod format1;
 pub(crate) mod version4;
 pub(crate) mod version5;
 
-use super::Descriptor;
 use super::access::role::{MembershipLimits, Ownership, RoleRecord};
+use super::stored::SyntaxVersion;
+use super::{Descriptor, StoredSql};
 use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
 use bincode::{Decode, Encode};
 pub(crate) use fields::tagged;
@@ -141,6 +142,9 @@ impl Descriptor {
     /// Whether nodes of cluster version 6 can read it.
     pub fn is_of_version_6(&self) -> bool {
         !matches!(self, Descriptor::Table(table) if table.all_indexes().any(|index| index.first_id.is_some()))
+            && collect_parts::<StoredSql>(self)
+                .into_iter()
+                .all(|text| text.syntax_version() < SyntaxVersion::OfVersion7)
     }
 
     /// The bytes that 0.2.0 reads; `None` if the descriptor holds anything that 0.2.0 does not know.

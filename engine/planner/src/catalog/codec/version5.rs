@@ -22,6 +22,8 @@ const FUNCTIONS_AFTER_VERSION5: &[&str] = &[
     "uuidv7",
 ];
 
+pub(crate) const FUNCTIONS_AFTER_VERSION6: &[&str] = &["uuid_extract_timestamp", "uuid_extract_version"];
+
 impl Descriptor {
     /// Removes the names of NOT NULL constraints and the mark of CLUSTER, which version 5 accepts without keeping them. Returns false if it has anything
     /// else that these nodes lack.
@@ -47,7 +49,7 @@ impl Descriptor {
 
 /// Whether these nodes have the function that is declared under this name, provided that they have its types.
 pub(crate) fn knows_function(name: &str) -> bool {
-    !FUNCTIONS_AFTER_VERSION5.contains(&name)
+    !FUNCTIONS_AFTER_VERSION5.contains(&name) && !FUNCTIONS_AFTER_VERSION6.contains(&name)
 }
 
 /// Whether these nodes have the system table with this OID.
