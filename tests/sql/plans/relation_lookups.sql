@@ -253,7 +253,7 @@ Aggregate
                     Index Cond: (b.mail = 'b7'::text)
 EXPLAIN
 
--- Only leakproof conditions pass a policy: `10 / amount` and the pattern never meet a row that it hides.
+-- Only leakproof conditions pass a policy: `10 / amount` never meets a row that it hides.
 CREATE ROLE clerk;
 GRANT SELECT ON buyer, sale, old_sale, parcel TO clerk;
 ALTER TABLE sale ENABLE ROW LEVEL SECURITY;
@@ -310,3 +310,16 @@ id
 -807
 -407
 SELECT 3
+
+-- The fence of a WITH query stays closed, also over a table with policies.
+RESET ROLE;
+WITH w AS (SELECT * FROM sale WHERE nextval('calls') > 0) SELECT count(*) FROM w WHERE id = 1;
+SELECT currval('calls')
+----
+RESET
+count
+1
+SELECT 1
+currval
+3216
+SELECT 1

@@ -241,3 +241,81 @@ SELECT (SELECT count(*) FROM gone), (SELECT min(id) FROM seen), (SELECT max(id) 
 count | min | max
 2 | -5 | -4
 SELECT 1
+
+-- The values of the parameters decide which optional filters apply.
+PREPARE search(int, text) AS SELECT count(*) FROM page WHERE ($1 IS NULL OR n = $1) AND path = coalesce($2, path)
+----
+PREPARE
+
+-- Quorate only: its own plan
+EXPLAIN (COSTS OFF) EXECUTE search(7, NULL)
+----
+QUERY PLAN
+Aggregate
+  ->  Index Only Scan using page_n_path_idx on page
+        Index Cond: (n = $1)
+        Filter: (path = COALESCE(path))
+        At Leaseholders: filter, aggregate (if the scan is long)
+EXPLAIN
+
+EXECUTE search(7, NULL)
+----
+count
+3
+SELECT 1
+
+EXECUTE search(NULL, 'u_7.7')
+----
+count
+1
+SELECT 1
+
+EXECUTE search(NULL, NULL)
+----
+count
+903
+SELECT 1
+
+EXECUTE search(8, 'u_7.7')
+----
+count
+0
+SELECT 1
+
+-- A computed column of a view reaches an index on its expression.
+CREATE INDEX ON page (upper(path));
+CREATE VIEW loud AS SELECT id, upper(path) AS path FROM page
+----
+CREATE INDEX
+CREATE VIEW
+
+-- Quorate only: its own plan
+EXPLAIN (COSTS OFF) SELECT id FROM loud WHERE path LIKE 'U\_77.%'
+----
+QUERY PLAN
+Project
+  ->  Index Scan using page_upper_idx on page loud
+        Index Cond: ((upper(path) >= 'U_77.'::text) AND (upper(path) < 'U_77/'::text))
+        Filter: (upper(loud.path) ~~ 'U\_77.%'::text)
+EXPLAIN
+
+-- A condition that rejects the NULLs of one side makes a FULL JOIN one of a single direction.
+SELECT a.id, b.id FROM page a FULL JOIN page b ON b.id = a.id + 2 WHERE a.id BETWEEN 898 AND 899 ORDER BY 1
+----
+id | id
+898 | 900
+899 | NULL
+SELECT 2
+
+SELECT a.id, b.id FROM page a FULL JOIN page b ON b.id = a.id + 2 WHERE b.id BETWEEN 2 AND 3 ORDER BY 2
+----
+id | id
+NULL | 2
+1 | 3
+SELECT 2
+
+SELECT count(*) FROM page WHERE NOT (id > 3)
+----
+count
+6
+SELECT 1

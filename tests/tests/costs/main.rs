@@ -6,6 +6,7 @@
 //!   cases.rs       the statements
 //!   growth.rs      work that must be linear, at two sizes
 //!   bounds.rs      work and memory that must not grow with data that a statement has no use for
+//!   grid.rs        rows read beside PostgreSQL's, for each access path below each wrapper of grid.txt
 //!   allocations.txt, instructions.txt     the mean of one run of each; 5 % more fails
 //! ```
 //! The counts cover the whole way: listener, session, transaction, Raft and the engine of a data directory. They do not depend on
@@ -17,6 +18,7 @@
 mod bounds;
 mod cases;
 mod cluster;
+mod grid;
 mod growth;
 mod wire;
 

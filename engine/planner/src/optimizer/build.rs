@@ -105,6 +105,8 @@ pub(super) struct Planner {
     pub(super) cte_rewritten: BTreeSet<usize>,
     /// How often each WITH query is referenced.
     pub(super) cte_uses: Vec<usize>,
+    /// The relations in the copies of WITH queries that are NOT MATERIALIZED.
+    pub(super) copied_relations: usize,
     pub(super) cte_nodes: Vec<Option<Node>>,
     /// The relation that is being rewritten may run more than once.
     pub(super) is_repeated: bool,
@@ -136,6 +138,7 @@ impl Planner {
             cte_queries: ctes.into_iter().map(Some).collect(),
             cte_rewritten: BTreeSet::new(),
             cte_uses: Vec::new(),
+            copied_relations: 0,
             cte_nodes,
             is_repeated: false,
             estimator: Estimator::default(),
@@ -295,7 +298,7 @@ impl Planner {
                 let built = self.build(*input, Vec::new(), &below)?;
                 self.filter(built, all)
             }
-            Rel::Table { table, columns, alias, lock, view: _ } => {
+            Rel::Table { table, columns, alias, lock, .. } => {
                 self.plan_table_scan(self.table_source(table, columns, alias, lock), conjuncts, want)
             }
             Rel::Join { .. } => self.join(rel, conjuncts, want).map(|built| self.prune_unused_columns(built, want)),

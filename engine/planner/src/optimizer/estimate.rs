@@ -308,6 +308,10 @@ impl Estimator {
             Expr::Literal { value, .. } => f64::from(u8::from(value.is_true())),
             Expr::And(parts) => self.selectivity(parts, local),
             _ if !self.has_statistics() => cost::default_selectivity(conjunct),
+            // A prefix of an expression counts like one of its values.
+            _ if Pattern::of(conjunct).and_then(|(_, it)| it.prefix(&|operand| self.evaluate(operand))).is_some() => {
+                1.0 / DEFAULT_EXPR_DISTINCT_VALUES
+            }
             Expr::Or(parts) => 1.0 - parts.iter().map(|part| 1.0 - share(part)).product::<f64>(),
             Expr::Not(input) | Expr::IsTruth { input, value: Some(true), negated: true } => opposite(input),
             Expr::IsNull { input, negated: true } => self.non_null_fraction(input),

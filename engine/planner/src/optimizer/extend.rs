@@ -14,7 +14,8 @@ use quorate_types::meter;
 use std::collections::BTreeSet;
 
 impl Planner {
-    /// Plans computed columns. Conditions on them are rewritten over their definitions, if these are cheap to repeat.
+    /// Plans computed columns. Conditions on them are rewritten over their definitions, if these are cheap to repeat
+    /// or the keys of an index.
     pub(super) fn extend(
         &mut self,
         input: Rel,
@@ -25,7 +26,9 @@ impl Planner {
         let own: BTreeSet<ColId> = columns.iter().map(|(col, _)| col.id).collect();
         let (mut down, mut here) = (Vec::new(), Vec::new());
         for mut conjunct in conjuncts {
-            inline_cheap_columns(&mut conjunct, &columns);
+            inline_columns(&mut conjunct, &columns, &|definition| {
+                is_cheap(definition) || self.is_index_key(definition, &input)
+            });
             if columns_of(&conjunct).is_disjoint(&own) { down.push(conjunct) } else { here.push(conjunct) }
         }
         let used = Requirements::columns(want.columns.clone()).with_columns_of(&here).columns;
@@ -132,13 +135,13 @@ impl Planner {
     }
 }
 
-/// Puts the definitions of computed columns into a condition where that costs nothing.
-fn inline_cheap_columns(conjunct: &mut Expr, columns: &[(Col, Expr)]) {
+/// Puts the definitions of computed columns into a condition, as far as they are `wanted` there.
+fn inline_columns(conjunct: &mut Expr, columns: &[(Col, Expr)], wanted: &dyn Fn(&Expr) -> bool) {
     conjunct.transform(&mut |part| {
         let Expr::Column { slot, .. } = part else { return };
         meter::spend_or_unwind(columns.len() / 16);
         let definition = columns.iter().find(|(col, _)| col.id == *slot).map(|(_, expr)| expr);
-        if let Some(definition) = definition.filter(|definition| is_cheap(definition)) {
+        if let Some(definition) = definition.filter(|definition| wanted(definition)) {
             *part = definition.clone();
         }
     });

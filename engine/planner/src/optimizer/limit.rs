@@ -8,7 +8,6 @@
 use super::build::{BuiltNode, Planner, Requirements, ScanSaving, placeholder_node};
 use super::order::locks_or_has_effects;
 use super::scan::access;
-use super::scan::nearest::is_under_policy;
 use super::scan::nearest_page::LimitOffset;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
@@ -129,6 +128,16 @@ impl Planner {
             return count;
         }
         self.add_init_plan_value(count)
+    }
+}
+
+/// Whether the input of a fence is a table below the conditions of its policies.
+pub(super) fn is_under_policy(mut rel: &Rel) -> bool {
+    loop {
+        rel = match rel {
+            Rel::Filter { input, .. } | Rel::Join { left: input, kind: JoinKind::Semi | JoinKind::Anti, .. } => input,
+            other => return matches!(other, Rel::Table { has_policy_fence: true, .. }),
+        };
     }
 }
 

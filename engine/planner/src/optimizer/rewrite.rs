@@ -16,12 +16,13 @@ use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind, Operator};
 use quorate_types::Type;
+use quorate_types::stack::recurse_metered;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Columns of a statement beyond which WITH queries are not copied: copies of copies grow exponentially.
 const MAX_COLUMNS_FOR_CTE_COPY: ColId = 100_000;
-/// The lower limit for a query that has the same rows when it is materialized.
-const MAX_COLUMNS_FOR_OPTIONAL_COPY: ColId = 10_000;
+/// Relations of all copies for NOT MATERIALIZED, beyond which queries are materialized: copies may make one huge join.
+const MAX_COPIED_RELATIONS: usize = 512;
 
 /// The parts of a conjunction.
 pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
@@ -263,15 +264,17 @@ impl Planner {
     fn copy_cte(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>, is_asked: bool) -> Option<Query> {
         let must_copy = is_correlated(self.cte_queries.get(index)?);
         let query = self.cte_queries[index].as_ref()?;
-        let is_wanted = is_asked
-            && self.allows(OptimizerRule::InlineWith)
-            && self.next_col <= MAX_COLUMNS_FOR_OPTIONAL_COPY
-            && !must_materialize(query);
+        let mut copied = self.copied_relations;
+        let is_wanted = is_asked && self.allows(OptimizerRule::InlineWith) && !must_materialize(query) && {
+            query.rel.walk(&mut |_| copied += 1);
+            copied <= MAX_COPIED_RELATIONS
+        };
         if !(must_copy || is_wanted) || query.rel.is_volatile() || self.next_col > MAX_COLUMNS_FOR_CTE_COPY {
             return None;
         }
         let mut copy = query.clone();
         if !must_copy {
+            self.copied_relations = copied;
             self.record_rule_fired(OptimizerRule::InlineWith);
         }
         let made = copy.rel.produced_with_subqueries();
@@ -462,6 +465,8 @@ pub(super) fn rejects_null(conjunct: &Expr, columns: &BTreeSet<ColId>) -> bool {
         }
         Expr::IsNull { input, negated: true } => is_null_if_columns_null(input, columns),
         Expr::Column { slot, .. } => columns.contains(slot),
+        Expr::And(parts) => recurse_metered(|| parts.iter().any(|part| rejects_null(part, columns))),
+        Expr::Or(parts) => recurse_metered(|| parts.iter().all(|part| rejects_null(part, columns))),
         // `NULL <> ALL ('{}')` is true.
         Expr::Quantified { left, all: false, .. } => is_null_if_columns_null(left, columns),
         _ => false,

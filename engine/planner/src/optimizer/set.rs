@@ -3,11 +3,11 @@
 use super::build::{BuiltNode, Planner, Requirements, leaf_node};
 use super::order::locks_or_has_effects;
 use super::scan::access::ScanOrder;
-use super::window::equal_values_are_identical;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
 use crate::plan::{Expr, Node, NodeKind, SetOperation};
+use quorate_types::Type;
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
@@ -22,7 +22,9 @@ impl Planner {
     ) -> Result<BuiltNode> {
         let ids: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
         let Some(on) = on else { return self.distinct_rows(input, columns, conjuncts, want) };
-        let skipping = self.skip_scan_requirements(&input, &[], &on, 1.0);
+        let goes_down = |it: &Expr| holds_for_whole_groups(it, &on, &|id| input.has_visible_column(id));
+        let (down, conjuncts): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(goes_down);
+        let skipping = self.skip_scan_requirements(&input, &down, &on, 1.0);
         let below = Requirements::columns(want.columns.union(&ids).copied().collect())
             .with_columns_of(&on)
             .with_columns_of(&conjuncts);
@@ -35,7 +37,7 @@ impl Planner {
             }
             (None, _) => below,
         };
-        let mut built = self.build(input, Vec::new(), &below)?;
+        let mut built = self.build(input, down, &below)?;
         if skipping.is_some() {
             self.apply_skip_scan(&mut built, &on, None);
         }
@@ -85,16 +87,16 @@ impl Planner {
         columns: &[Col],
         branches: [&mut Query; 2],
     ) {
+        if conjuncts.is_empty() {
+            return;
+        }
         let fits = |id: &ColId| {
             let place = columns.iter().position(|col| col.id == *id);
             place.is_none_or(|place| branches.iter().all(|branch| branch.columns[place].ty == columns[place].ty))
         };
-        // Rows that are compared must pass or fail together. A plain comparison cannot tell `1.0` from `1.00`, but a cast can.
-        let keeps_equal_rows_together = |it: &Expr| {
-            let read = columns_of(it);
-            it.is_leakproof()
-                || columns.iter().all(|col| !read.contains(&col.id) || equal_values_are_identical(&col.ty))
-        };
+        let keys: Vec<Expr> = columns.iter().map(Col::expr).collect();
+        let keeps_equal_rows_together =
+            |it: &Expr| holds_for_whole_groups(it, &keys, &|id| columns.iter().any(|col| col.id == id));
         let means_the_same = |it: &Expr| match (operation, all) {
             (SetOperation::Union, true) => true,
             (SetOperation::Union, false) => keeps_equal_rows_together(it),
@@ -151,4 +153,31 @@ pub(super) fn append_node(sides: Vec<Node>) -> NodeKind {
         }
     }
     NodeKind::Append { inputs, selector: None }
+}
+
+/// Whether all rows with equal `keys` pass or fail a condition together. `is_of_row` tells their columns from outer ones.
+pub(super) fn holds_for_whole_groups(condition: &Expr, keys: &[Expr], is_of_row: &dyn Fn(ColId) -> bool) -> bool {
+    // A plain comparison treats equal values alike, whatever their type.
+    let is_plain = condition.is_leakproof();
+    let is_fixed = |id: ColId| {
+        let is_it = |key: &&Expr| matches!(key, Expr::Column { slot, .. } if *slot == id);
+        keys.iter().find(is_it).is_some_and(|key| is_plain || equal_values_are_identical(key.ty()))
+    };
+    let is_repeatable = !has_subquery(condition) && !condition.is_volatile();
+    is_repeatable && columns_of(condition).into_iter().all(|id| is_fixed(id) || !is_of_row(id))
+}
+
+/// Whether equal values are identical. A condition can distinguish `1.0` from `1.00`.
+fn equal_values_are_identical(ty: &Type) -> bool {
+    ty.is_integer()
+        || matches!(
+            ty,
+            Type::Bool
+                | Type::Text
+                | Type::Varchar(_)
+                | Type::Uuid
+                | Type::Date
+                | Type::Timestamp(_)
+                | Type::Timestamptz(_)
+        )
 }

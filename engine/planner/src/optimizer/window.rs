@@ -10,7 +10,7 @@ use super::build::{BuiltNode, Planner, Requirements};
 use super::limit::apply_early_limit;
 use super::order::{can_stop_early, locks_or_has_effects};
 use super::scan::nearest::is_distance;
-use crate::plan::analysis::safety::has_subquery;
+use super::set::holds_for_whole_groups;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::window::{FrameBound, FrameUnits, WindowCall, WindowFunction};
@@ -18,7 +18,6 @@ use crate::plan::{CompareOp, Expr, Node, NodeKind, SortKey, Window, cost};
 use quorate_function::syntax;
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
-use std::collections::BTreeSet;
 
 /// The functions whose values depend only on the order of the rows before the current one.
 const RANK_FUNCTIONS: [WindowFunction; 3] =
@@ -33,9 +32,8 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let keys: BTreeSet<ColId> =
-            window.partition.iter().filter(|key| equal_values_are_identical(key.ty())).flat_map(columns_of).collect();
-        let goes_down = |it: &Expr| columns_of(it).is_subset(&keys) && !has_subquery(it) && !it.is_volatile();
+        let is_of_row = |id: ColId| columns.iter().any(|col| col.id == id) || input.has_visible_column(id);
+        let goes_down = |it: &Expr| holds_for_whole_groups(it, &window.partition, &is_of_row);
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(goes_down);
         let used = Requirements::columns(want.columns.clone()).with_columns_of(&here);
         let calls = columns.into_iter().zip(std::mem::take(&mut window.calls));
@@ -203,19 +201,4 @@ fn row_number_limit(conjunct: &Expr, numbers: &[Col]) -> Option<Expr> {
     })?;
     let args = vec![Expr::clone(most), Expr::literal(Value::Int8(0), Type::Int8)];
     Some(Expr::Call { function: &syntax::GREATEST, args, ty: Type::Int8 })
-}
-
-/// Whether equal values are identical. A condition can distinguish `1.0` from `1.00`, which share a partition.
-pub(super) fn equal_values_are_identical(ty: &Type) -> bool {
-    ty.is_integer()
-        || matches!(
-            ty,
-            Type::Bool
-                | Type::Text
-                | Type::Varchar(_)
-                | Type::Uuid
-                | Type::Date
-                | Type::Timestamp(_)
-                | Type::Timestamptz(_)
-        )
 }

@@ -49,6 +49,8 @@ pub enum Rel {
         lock: Option<LockSpec>,
         /// With row security: the view that names it. Scans for different views are not equal, since their policies may differ.
         view: Option<TableId>,
+        /// The nearest fence above is that of its policies, and not one of a view or a WITH query.
+        has_policy_fence: bool,
     },
     /// A system table; `columns[i]` is `table.columns[i]`.
     Virtual {

@@ -121,7 +121,8 @@ impl Binder<'_> {
                 let names: Vec<String> = places.iter().map(|place| table.columns[*place].name.clone()).collect();
                 self.check_force_option_columns(&table, &names, format)?;
                 let alias = table.name.clone();
-                let rel = Rel::Table { table, columns: row.cols, alias, lock: None, view: None };
+                let rel =
+                    Rel::Table { table, columns: row.cols, alias, lock: None, view: None, has_policy_fence: false };
                 Ok(BoundPlan::CopyTo(Query { rel, columns: shown }, names))
             }
         }

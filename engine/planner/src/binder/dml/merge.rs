@@ -241,7 +241,14 @@ impl Binder<'_> {
         let lock =
             (deletes || !updates.is_empty()).then_some(LockSpec { mode, wait: LockWait::Wait, must_hold: false });
         let first = columns.first().map(|col| col.id);
-        let target = Box::new(Rel::Table { table: table.clone(), columns: columns.clone(), alias, lock, view: None });
+        let target = Box::new(Rel::Table {
+            table: table.clone(),
+            columns: columns.clone(),
+            alias,
+            lock,
+            view: None,
+            has_policy_fence: false,
+        });
         let kind = if inserts { JoinKind::Left } else { JoinKind::Inner };
         let joined = Rel::Join { left: Box::new(source), right: target, kind, on, lateral: false };
         let branches = conditions.into_iter().zip((0..).map(action_number_literal)).collect();

@@ -184,9 +184,14 @@ impl Binder<'_> {
         let row = self.row_scope(&table, &shown, schema);
         let lock = Some(LockSpec { mode: LockMode::Update, wait: LockWait::Wait, must_hold: false });
         let rel = match table.view {
-            None => {
-                Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock, view: None }
-            }
+            None => Rel::Table {
+                table: table.clone(),
+                columns: row.cols.clone(),
+                alias: shown.clone(),
+                lock,
+                view: None,
+                has_policy_fence: false,
+            },
             Some(_) => self.instead_of_view_rows(&table, &row.cols)?,
         };
         let mut rel = crate::binder::partition::apply_only_keyword(

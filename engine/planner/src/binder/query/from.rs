@@ -282,7 +282,10 @@ impl Binder<'_> {
                 let schema = self.context.catalog.schema_name(table.schema).map(str::to_string);
                 let scope = self.aliased_scope(schema, &table.name, columns, alias)?;
                 let view = self.innermost_open_view().filter(|_| table.security.enabled);
-                Ok((Rel::Table { table, columns: cols, alias: shown, lock: None, view }, scope))
+                Ok((
+                    Rel::Table { table, columns: cols, alias: shown, lock: None, view, has_policy_fence: false },
+                    scope,
+                ))
             }
             Relation::Virtual(table) => {
                 let name = table.name;

@@ -18,7 +18,7 @@ use crate::plan::walk::{queries_mut, rels_mut};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
-/// Removes the fences of the `guarded` tables where that is safe.
+/// Removes the fences of the `guarded` tables where that is safe, and marks the others for the optimizer.
 pub(super) fn lower_security_barriers(
     bound: &mut BoundPlan,
     ctes: &mut [Query],
@@ -37,12 +37,15 @@ pub(super) fn lower_security_barriers(
     let mut exposure = ExposedColumns::default();
     each(&mut |rel| exposure.add(rel, guarded))?;
     each(&mut |rel| {
-        if let Some((columns, policy)) = as_policy_fence(rel, guarded)
-            && !exposure.may_leak_any(&columns)
-            && runs_in_scan(policy)
-            && let Rel::Limit { input, .. } = rel
+        let Some((columns, policy)) = as_policy_fence(rel, guarded) else { return };
+        let stays = exposure.may_leak_any(&columns) || !runs_in_scan(policy);
+        let Rel::Limit { input: filter, .. } = rel else { return };
+        if !stays {
+            *rel = Rel::clone(filter);
+        } else if let Rel::Filter { input, .. } = &mut **filter
+            && let Rel::Table { has_policy_fence, .. } = &mut **input
         {
-            *rel = Rel::clone(input);
+            *has_policy_fence = true;
         }
     })
 }

@@ -54,6 +54,12 @@ impl Planner {
                 let inner = Rel::Join { left, right, kind: JoinKind::Inner, on, lateral };
                 self.join(inner, conjuncts, want)
             }
+            Rel::Join { left, right, kind: JoinKind::Full, on, lateral }
+                if optimizes && [&left, &right].into_iter().any(|side| rejects_unmatched_rows(&conjuncts, side)) =>
+            {
+                let kind = if rejects_unmatched_rows(&conjuncts, &left) { JoinKind::Left } else { JoinKind::Right };
+                self.join(Rel::Join { left, right, kind, on, lateral }, conjuncts, want)
+            }
             Rel::Join { left, right, kind, on, lateral: true } => {
                 let join = LateralJoin { left: *left, right: *right, kind, on };
                 match self.allows(OptimizerRule::PullUp).then(|| join.next_rewrite(&conjuncts)).flatten() {
@@ -250,7 +256,7 @@ fn belongs_to_left(conjunct: &Expr, right: &BTreeSet<ColId>) -> bool {
     read.is_disjoint(right) && !(read.is_empty() && conjunct.has_effects())
 }
 
-/// Whether a condition above a LEFT join rejects the unmatched rows.
+/// Whether a condition above an outer join rejects the rows in which the columns of `right` are NULL for lack of a partner.
 fn rejects_unmatched_rows(conjuncts: &[Expr], right: &Rel) -> bool {
     !conjuncts.is_empty() && {
         let nullable = right.visible_columns();

@@ -101,7 +101,9 @@ impl Planner {
     fn build_join_tree(&mut self, graph: &mut JoinGraph, shape: JoinTree) -> Result<BuiltNode> {
         let ((left_set, left), (right_set, right), method, rows) = match shape {
             JoinTree::Join { left, right, method, rows } => (left, right, method, rows),
-            JoinTree::Parameterized(_) => return Err(Error::internal("a leaf lacks the rows that it is planned for")),
+            JoinTree::Parameterized { .. } => {
+                return Err(Error::internal("a leaf lacks the rows that it is planned for"));
+            }
             JoinTree::Leaf { place, is_ordered } => {
                 let leaf = &mut graph.leaves[place];
                 let access = leaf.ordered.take().filter(|_| is_ordered).or_else(|| leaf.plain.take());
@@ -134,7 +136,10 @@ impl Planner {
                 }
             }
             JoinMethod::Parameterized(_) => match *right {
-                JoinTree::Parameterized(leaf) => self.build_parameterized_join(left, *leaf, kind, rows)?,
+                JoinTree::Parameterized { leaf, fraction } => {
+                    let runs = left.node.rows * fraction;
+                    self.build_parameterized_join((left, runs), *leaf, kind, rows)?
+                }
                 _ => return Err(Error::internal("a leaf is not planned for the left rows")),
             },
             JoinMethod::Lookup | JoinMethod::Ranges => {

@@ -119,10 +119,10 @@ impl Planner {
         Ok(Some((ParameterizedLeaf { rel, built, parameters, on, rules }, each)))
     }
 
-    /// The lateral join of `left` with a leaf that is planned for its rows.
+    /// The lateral join of `left` with a leaf that is planned for its rows, of which `runs` are read.
     pub(super) fn build_parameterized_join(
         &mut self,
-        left: BuiltNode,
+        (left, runs): (BuiltNode, f64),
         leaf: ParameterizedLeaf,
         kind: JoinKind,
         rows: f64,
@@ -139,7 +139,6 @@ impl Planner {
             return Err(Error::internal("the left rows lack a key of their join"));
         }
 
-        let runs = left.node.rows;
         if self.can_share_runs(&rel, runs) {
             built = self.share_lateral_runs(rel, built, &mut left, runs)?;
         }

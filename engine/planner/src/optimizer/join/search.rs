@@ -37,9 +37,21 @@ type PricedMethod = (JoinMethod, Cost);
 
 /// A tree of joins.
 pub(super) enum JoinTree {
-    Leaf { place: usize, is_ordered: bool },
-    Parameterized(Box<ParameterizedLeaf>),
-    Join { left: (LeafSet, Box<JoinTree>), right: (LeafSet, Box<JoinTree>), method: JoinMethod, rows: f64 },
+    Leaf {
+        place: usize,
+        is_ordered: bool,
+    },
+    /// A leaf that runs for a `fraction` of the left rows.
+    Parameterized {
+        leaf: Box<ParameterizedLeaf>,
+        fraction: f64,
+    },
+    Join {
+        left: (LeafSet, Box<JoinTree>),
+        right: (LeafSet, Box<JoinTree>),
+        method: JoinMethod,
+        rows: f64,
+    },
 }
 
 #[derive(Clone, Copy)]
@@ -311,7 +323,10 @@ impl JoinOrderSearch<'_> {
         };
         let left = (left, Box::new(self.extract_join_tree(left, streams)?));
         let inner = match method {
-            JoinMethod::Parameterized(number) => JoinTree::Parameterized(Box::new(self.parameterized[number].take()?)),
+            JoinMethod::Parameterized(number) => JoinTree::Parameterized {
+                leaf: Box::new(self.parameterized[number].take()?),
+                fraction: if streams { self.fraction } else { 1.0 },
+            },
             _ => self.extract_join_tree(right, false)?,
         };
         let right = (right, Box::new(inner));

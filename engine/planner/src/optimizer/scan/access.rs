@@ -180,6 +180,9 @@ fn as_indexable_condition(wish: &ScanRequirements<'_>, conjunct: &Expr) -> Optio
             let place = key_column(wish, right)?;
             is_known_before_scan(wish, left).then(|| (place, IndexableCondition::Compare(op.flip(), Expr::clone(left))))
         }
+        Expr::Not(input) if let Expr::Compare { op, left, right } = &**input => {
+            as_indexable_condition(wish, &Expr::Compare { op: op.negate(), left: left.clone(), right: right.clone() })
+        }
         Expr::InList { input, list, negated: false } => {
             let place = key_column(wish, input)?;
             list.iter()
@@ -194,7 +197,8 @@ fn as_indexable_condition(wish: &ScanRequirements<'_>, conjunct: &Expr) -> Optio
         Expr::Like { .. } | Expr::Regex { .. } | Expr::Call { .. } => {
             let (input, pattern) = Pattern::of(conjunct)?;
             let place = cast_preserves_values(input.ty(), &Type::Text).then(|| key_column(wish, input))??;
-            let prefix = pattern.prefix(&|operand| wish.computed.computed_value(operand, wish.estimator))?;
+            let computed = |operand: &Expr| wish.computed.computed_value(operand, wish.estimator);
+            let prefix = pattern.prefix(&|operand| wish.computed.known_value(operand).or_else(|| computed(operand)))?;
             Some((place, IndexableCondition::Prefix(prefix.text)))
         }
         // Often most rows are NULL, so this needs statistics. A row of NULLs is NULL too, but has another key.

@@ -7,7 +7,8 @@
 //!   a key in a collation           is ordered by its sort key, which has a position like an expression
 //!   a predicate                    must follow from the conditions (`plan::implication`)
 //! ```
-//! A cached plan cannot know that `status = $1` asks for the rows of `WHERE status = 'open'`. It says so instead
+//! A cached plan cannot know that `status = $1` asks for the rows of `WHERE status = 'open'`, what a pattern begins
+//! with, or whether `$1 IS NULL OR owner = $1` filters at all. It says so instead
 //! ([`Plan::wants_values`](crate::plan::Plan::wants_values)), and each execution is planned with its values.
 
 use super::TableSource;
@@ -15,6 +16,7 @@ use super::access::ScanOrder;
 use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::optimizer::build::Planner;
 use crate::optimizer::estimate::Estimator;
+use crate::optimizer::fold::fold;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::analysis::implication::{ConstantOrigin, implies, normalize_condition, normalize_value};
 use crate::plan::analysis::pattern::Pattern;
@@ -141,6 +143,23 @@ impl Planner {
         TableSource { table, columns, alias, lock, computed, profile }
     }
 
+    /// Whether a table in `rel` has an expression as the key of an index over all its rows, so that it fails for none of them.
+    pub(in crate::optimizer) fn is_index_key(&self, expr: &Expr, rel: &Rel) -> bool {
+        let whole = || self.indexes.bound.iter().filter(|index| !index.keys.is_empty() && index.predicate.is_none());
+        if whole().next().is_none() || !can_be_index_key(expr) {
+            return false;
+        }
+        let wanted = normalize_value(expr, ConstantOrigin::Given(&self.indexes.values));
+        let mut found = false;
+        rel.walk(&mut |rel| {
+            let Rel::Table { table, columns, .. } = rel else { return };
+            let mut keys =
+                whole().filter(|index| table.index(index.id).is_some_and(|it| it.ready)).flat_map(|it| &it.keys);
+            found = found || keys.any(|key| normalize_value(&with_ids(key, columns), ConstantOrigin::Stored) == wanted);
+        });
+        found
+    }
+
     /// The order of these keys over the rows of `input`, up to the first key that no scan could provide.
     pub(in crate::optimizer) fn index_order(&mut self, keys: &[SortKey], input: &Rel) -> ScanOrder {
         let defined: &[(Col, Expr)] = if let Rel::Extend { columns, .. } = input { columns } else { &[] };
@@ -187,6 +206,28 @@ fn can_be_index_key(expr: &Expr) -> bool {
     !matches!(expr, Expr::Column { .. }) && expr.is_immutable()
 }
 
+/// An expression of an index over the ids of its table's `columns`.
+fn with_ids(expr: &Expr, columns: &[Col]) -> Expr {
+    let mut expr = expr.clone();
+    expr.transform(&mut |part| {
+        if let Expr::Column { slot, .. } = part {
+            *part = columns[*slot].expr();
+        }
+    });
+    expr
+}
+
+/// Whether an expression has a form of an optional filter, `$1 IS NULL OR a = $1` or `coalesce($1, a)`, that parameters decide.
+fn is_optional(expr: &Expr) -> bool {
+    let is_switch = |operand: &Expr| has_parameter(operand) && operand.is_known_when_planned();
+    let has_switch = match expr {
+        Expr::Or(parts) => parts.iter().any(is_switch),
+        Expr::Coalesce { args, .. } => args.first().is_some_and(is_switch),
+        _ => false,
+    };
+    has_switch && !columns_of(expr).is_empty()
+}
+
 fn find_order(orders: &[ExpressionOrderKey], expr: &Expr, nulls_flipped: bool) -> Option<ColId> {
     orders.iter().find(|key| key.nulls_flipped == nulls_flipped && key.expr == *expr).map(|key| key.id)
 }
@@ -205,17 +246,8 @@ fn any_term(condition: &Expr, test: &dyn Fn(&Expr) -> bool) -> bool {
 
 impl TableExpressionIndexes {
     fn add(&mut self, index: &BoundIndex, table: &Table, columns: &[Col]) {
-        let with_ids = |expr: &Expr| {
-            let mut expr = expr.clone();
-            expr.transform(&mut |part| {
-                if let Expr::Column { slot, .. } = part {
-                    *part = columns[*slot].expr();
-                }
-            });
-            expr
-        };
         let mut places = Vec::with_capacity(index.keys.len());
-        for key in index.keys.iter().map(|key| normalize_value(&with_ids(key), ConstantOrigin::Stored)) {
+        for key in index.keys.iter().map(|key| normalize_value(&with_ids(key, columns), ConstantOrigin::Stored)) {
             let known = self.keys.iter().position(|known| *known == key);
             places.push(self.width + known.unwrap_or(self.keys.len()));
             self.keys.extend(known.is_none().then_some(key));
@@ -223,7 +255,7 @@ impl TableExpressionIndexes {
         let conjuncts = index
             .predicate
             .iter()
-            .flat_map(|it| conjuncts_of(normalize_condition(&with_ids(it), ConstantOrigin::Stored)));
+            .flat_map(|it| conjuncts_of(normalize_condition(&with_ids(it, columns), ConstantOrigin::Stored)));
         let predicate = conjuncts.filter(|it| !super::is_known_not_null(it, table, columns)).collect();
         self.indexes.push(ComputedIndex { id: index.id, places, predicate });
     }
@@ -277,12 +309,9 @@ impl TableExpressionIndexes {
         normalize_value(expr, ConstantOrigin::Given(&self.values)).as_literal().cloned()
     }
 
-    /// Like [`Self::known_value`], with immutable functions computed, as in `$1 || '%'`.
+    /// The value of an immutable expression, such as `$1 || '%'`, if its parameters are known. It has the expression's type.
     pub(super) fn computed_value(&self, expr: &Expr, estimator: &Estimator) -> Option<Value> {
-        if let Some(value) = self.known_value(expr) {
-            return Some(value);
-        }
-        let mut constant = expr.clone();
+        let mut constant = expr.is_known_when_planned().then(|| expr.clone())?;
         constant.transform(&mut |part| {
             if let Expr::Parameter { index, ty } = part
                 && let Some(value) = self.values.get(*index)
@@ -291,6 +320,32 @@ impl TableExpressionIndexes {
             }
         });
         (!has_parameter(&constant) && constant.is_immutable()).then(|| estimator.evaluate(&constant))?
+    }
+
+    /// The conjuncts without the optional filters that the values of the parameters turn off, and with the others in plain form.
+    pub(super) fn decide_optional_filters(&self, mut conjuncts: Vec<Expr>, estimator: &Estimator) -> Vec<Expr> {
+        if self.values.is_empty() {
+            return conjuncts;
+        }
+        let mut decide = |operand: &mut Expr| {
+            if let Some(value) = self.computed_value(operand, estimator) {
+                *operand = Expr::literal(value, operand.ty().clone());
+            }
+        };
+        for conjunct in &mut conjuncts {
+            conjunct.transform(&mut |part| {
+                if is_optional(part) {
+                    part.children_mut(&mut decide);
+                    fold(part);
+                }
+            });
+            // Only whether a conjunct is true counts, so an alternative that is NULL is none.
+            if let Expr::Or(parts) = conjunct {
+                parts.retain(|part| !part.as_literal().is_some_and(Value::is_null));
+                fold(conjunct);
+            }
+        }
+        conjuncts.into_iter().flat_map(conjuncts_of).collect()
     }
 
     /// The conditions in the form that [`TableExpressionIndexes::usable_index`] takes; none if no index is partial.
@@ -357,6 +412,8 @@ impl TableExpressionIndexes {
         let may_serve = |conjunct: &Expr| {
             let mut found = false;
             conjunct.children(&mut |side| found |= may_become_key(side));
+            let reads_key = |filter: &Expr| filter.any(&mut |part| is_key(part));
+            found |= conjunct.any(&mut |part| is_optional(part)) && reads_key(conjunct);
             found || any_term(conjunct, &|term| has_parameter(term) && Pattern::of(term).is_some_and(|it| is_key(it.0)))
         };
         let facts = self.normalized_conditions(conjuncts);

@@ -23,7 +23,7 @@ mod skip;
 mod union;
 mod virtual_scan;
 
-use super::build::{BuiltNode, Planner, Requirements};
+use super::build::{BuiltNode, Planner, Requirements, ScanSaving};
 use crate::catalog::Table;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
@@ -72,6 +72,7 @@ impl Planner {
             return self.plan_partitioned_scan(source, conjuncts, want);
         }
         let conjuncts = self.lift_uncorrelated(conjuncts)?;
+        let conjuncts = source.computed.decide_optional_filters(conjuncts, &self.estimator);
         let TableSource { table, columns, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
         let is_limited = want.limit.is_some() || source.lock.is_some() && want.expected.is_some();
@@ -84,12 +85,17 @@ impl Planner {
         let (mut own, once): (Vec<Expr>, Vec<Expr>) =
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
         self.indexes.wants_values |= self.nearest_needs_parameter_values(&source, &want.order);
-        let first = self
-            .expected_rows_read(want)
-            .map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY.powi(later.len() as i32));
+        let first = match self.expected_rows_read(want) {
+            _ if want.saving == ScanSaving::SkipScan && later.len() + once.len() > 0 => None,
+            first => first.map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY.powi(later.len() as i32)),
+        };
         let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
-        let wish =
-            ScanRequirements { first, skipped, ..self.scan_requirements(&source, &own, &local, &needed, &want.order) };
+        let wish = ScanRequirements {
+            first,
+            skipped,
+            saving: want.saving,
+            ..self.scan_requirements(&source, &own, &local, &needed, &want.order)
+        };
         if let Some(chosen) = self.choose_nearest(&wish) {
             let built = self.nearest_scan((source, own), chosen, &needed, &want.order)?;
             let built = self.filter_with_requirements(built, later, want)?;
@@ -141,6 +147,7 @@ impl Planner {
             needed,
             order,
             first: None,
+            saving: ScanSaving::OrderPrefix,
             equal_only: false,
             skipped: 0.0,
             profile: &source.profile,
@@ -188,8 +195,8 @@ impl Planner {
                 upper: self.resolve_bound_slots(span.upper, known)?,
             });
         }
-        let ordered = !want.order.is_empty() && access::satisfies_order(&path.order, &want.order);
-        let limit = limit.filter(|_| want.order.is_empty() || ordered);
+        let ordered = access::common_prefix_length(&path.order, &want.order) > 0;
+        let limit = limit.filter(|_| access::satisfies_order(&path.order, &want.order));
         let rows = path.passing.max(1.0);
         let types = places.iter().map(|place| columns[*place].ty.clone()).collect();
         let shown = (alias != table.name).then_some(alias);

@@ -12,6 +12,7 @@ use super::access::{self, AccessPath, ScanOrder, ScanRequirements, key_column};
 use super::{TableAccess, TableSource, search};
 use crate::catalog::{IndexId, Table};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
+use crate::optimizer::limit::is_under_policy;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
@@ -123,16 +124,6 @@ impl<'r> SortInputs<'r> {
 
 fn may_have_index(table: &Table) -> bool {
     table.partitioning.is_some() || table.indexes.iter().any(|index| index.method.is_vector())
-}
-
-/// Whether the relation is a table with row security below nothing but conditions.
-pub(in crate::optimizer) fn is_under_policy(mut rel: &Rel) -> bool {
-    loop {
-        rel = match rel {
-            Rel::Filter { input, .. } | Rel::Join { left: input, kind: JoinKind::Semi | JoinKind::Anti, .. } => input,
-            other => return matches!(other, Rel::Table { table, .. } if table.security.enabled),
-        };
-    }
 }
 
 impl Planner {

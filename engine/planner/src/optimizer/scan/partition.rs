@@ -7,13 +7,17 @@
 //! A gate reads no row, so it is evaluated once for each run, whether its values are parameters or come from a join. Constants
 //! decide here, and leave no trace in the plan. If the conditions give the whole key, a [`PartitionSelector`] finds the partition, and the gates
 //! of the others are not evaluated.
+//!
+//! Ranges of the first key of an order are read one after the other. For the first rows in any other order, the partitions are merged.
 
 use super::TableSource;
 use super::access::{self, ScanOrder};
 use super::prune::PartitionPruner;
 use crate::catalog::{PartitionStrategy, Table};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf_node};
+use crate::optimizer::merge_append::AppendInput;
 use crate::plan::analysis::safety::has_subquery;
+use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::partition::{PartitionSelector, PartitionedTable};
 use crate::plan::{Expr, JoinKind, Node, NodeKind};
@@ -35,13 +39,7 @@ impl Planner {
         let (split, partitions) = &*known;
         let (later, own): (Vec<Expr>, Vec<Expr>) =
             self.lift_uncorrelated(conjuncts)?.into_iter().partition(has_subquery);
-        let mut below = Requirements::columns(want.columns.clone()).with_columns_of(&later);
-        if want.order.iter().all(|(id, _)| source.columns.iter().any(|col| col.id == *id)) {
-            below.columns.extend(want.order.iter().map(|(id, _)| *id));
-            (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
-            // SKIP LOCKED reads the first rows, but can promise no limit.
-            below.expected = want.expected.filter(|_| source.lock.is_some());
-        }
+        let mut below = self.partition_requirements(&source, &later, want);
         let is_nearest =
             self.can_provide_nearest_order(&want.order, |id| source.columns.iter().any(|col| col.id == id));
         let nearest =
@@ -66,13 +64,28 @@ impl Planner {
         // If one partition searches a vector index, all are merged by distance: a sort would let a page repeat a row.
         let nearest =
             nearest.filter(|_| accesses.iter().any(|(built, _)| access::satisfies_order(&built.order, &below.order)));
-        let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
+        let mut planned = Vec::with_capacity(accesses.len());
+        let mut gates = Vec::with_capacity(accesses.len());
         for (mut built, gate) in accesses {
             if let Some(sort) = &nearest {
                 built = self.sort_by_distance(built, sort, &below.order)?;
             }
-            are_ordered &= access::satisfies_order(&built.order, &below.order);
-            let mut node = self.project_to(built, &columns)?.node;
+            let presorted = access::common_prefix_length(&built.order, &below.order);
+            planned.push(AppendInput { node: self.project_to(built, &columns)?.node, presorted });
+            gates.push(gate);
+        }
+        let fixed_key = pruner.fixed_key_values();
+        let reads_one = planned.len() < 2 || fixed_key.is_some();
+        let presorted = planned.iter().map(|input| input.presorted).min().unwrap_or(below.order.len());
+        let may_merge = !reads_one && nearest.is_none() && self.allows(OptimizerRule::MergeAppend);
+        let (nodes, keys) = match may_merge && self.first_rows(&below).is_some() {
+            true => self.sort_inputs_alike(planned, &columns, &below)?,
+            false => (planned.into_iter().map(|input| input.node).collect(), Vec::new()),
+        };
+        let presorted = if keys.is_empty() { presorted } else { keys.len() };
+        let mut inputs = Vec::with_capacity(nodes.len());
+        let mut rows = 0.0;
+        for (mut node, gate) in nodes.into_iter().zip(gates) {
             if gate == Expr::bool(true) {
                 rows += node.rows;
             } else {
@@ -83,30 +96,51 @@ impl Planner {
             inputs.push(node);
         }
         let mut selector = None;
-        if let Some(key) = pruner.fixed_key_values() {
+        if let Some(key) = fixed_key {
             let key = key.into_iter().map(|value| self.resolve_slots(value, &[])).collect::<Result<_>>()?;
             let (table, partitioning) = (split.table.id, split.partitioning.clone());
             selector = Some(Box::new(PartitionSelector { table, partitioning, key, inputs: places.into() }));
         }
-        let reads_one = inputs.len() < 2 || selector.is_some();
         let direction =
             if reads_one { Some(false) } else { partition_scan_direction(split, &source.columns, &below.order) };
         if direction == Some(true) {
             inputs.reverse();
         }
+        let is_ordered = direction.is_some() || nearest.is_some() || !keys.is_empty();
         let kind = match &nearest {
             _ if inputs.is_empty() => NodeKind::Values { rows: Vec::new().into() },
             Some(sort) if !reads_one => {
                 let layout = Vec::from_iter(columns.iter().map(|col| col.id));
                 NodeKind::MergeAppend { inputs, keys: vec![self.distance_key(sort, &layout)?] }
             }
+            None if direction.is_none() && !keys.is_empty() => {
+                self.record_rule_fired(OptimizerRule::MergeAppend);
+                NodeKind::MergeAppend { inputs, keys }
+            }
             _ => NodeKind::Append { inputs, selector },
         };
         let mut built = leaf_node(kind, &columns, f64::max(rows, 1.0));
-        if are_ordered && (direction.is_some() || nearest.is_some()) {
-            built.order = below.order;
+        if is_ordered {
+            built.order = below.order[..presorted].to_vec();
         }
         self.filter(built, later)
+    }
+
+    /// The requirements on each partition, whose rows go through the `later` conditions afterwards.
+    fn partition_requirements(&self, source: &TableSource, later: &[Expr], want: &Requirements) -> Requirements {
+        let mut below = Requirements::columns(want.columns.clone()).with_columns_of(later);
+        let own_keys = self.leading_keys_over(&want.order, |id| source.columns.iter().any(|col| col.id == id));
+        let has_all_keys = own_keys == want.order.len();
+        let first = self.first_rows_before_filter(want, later.len());
+        if has_all_keys || own_keys > 0 && first.is_some() {
+            below.columns.extend(want.order[..own_keys].iter().flat_map(|(id, _)| self.order_key_columns(*id)));
+            below.order.clone_from(&want.order);
+            below.limit = if has_all_keys && later.is_empty() { want.limit.clone() } else { None };
+            // SKIP LOCKED reads the first rows, but can promise no limit.
+            below.expected = if source.lock.is_some() { want.expected } else { first };
+            below.saving = want.saving;
+        }
+        below
     }
 
     /// A join that looks up the rows of a partitioned table for each left row, in the partitions that can hold them.
@@ -137,7 +171,8 @@ impl Planner {
         let reads_lacking = |condition: &Expr| lacking.iter().any(|(col, _)| columns_of(condition).contains(&col.id));
         let (above, conjuncts): (Vec<Expr>, Vec<Expr>) = conjuncts.iter().cloned().partition(reads_lacking);
         let alias = if parent.alias == parent.table.name { table.name.clone() } else { parent.alias.clone() };
-        let mut rel = Rel::Table { table: table.clone(), columns, alias, lock: parent.lock, view: None };
+        let mut rel =
+            Rel::Table { table: table.clone(), columns, alias, lock: parent.lock, view: None, has_policy_fence: false };
         if !conjuncts.is_empty() {
             rel = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts) };
         }
