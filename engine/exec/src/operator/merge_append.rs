@@ -48,6 +48,11 @@ impl MergeAppend {
         MergeAppend { drained: (0..inputs.len()).collect(), heads: Vec::new(), inputs, tree }
     }
 
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.inputs.iter_mut().for_each(|input| input.operator.set_limit_hint(rows));
+    }
+
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();

@@ -5,6 +5,7 @@
 //!   row-wise   rowwise.rs (filter, project, limit), project_set.rs (set-returning functions)
 //!   joins      join/ (nested loop, hash, lookup), and merge_append.rs (ordered inputs as one)
 //!   whole      sort.rs, aggregate/, set.rs (distinct, append, set operations), window/
+//!   early      presorted.rs (the input of a sort or an aggregation that stops after the first groups)
 //!   locks      lock.rs (row locks that the scans cannot take), recheck.rs (rows that change before them)
 //!   subquery   apply.rs (in expressions), collect.rs (init plans), probe.rs (relations cached by key)
 //!   batches    subquery.rs and batching.rs (shared reads of correlated subqueries and LATERAL)
@@ -25,6 +26,7 @@ mod leaf;
 mod lock;
 mod memoize;
 mod merge_append;
+mod presorted;
 mod probe;
 mod project_set;
 mod pull;
@@ -222,6 +224,12 @@ impl Operator {
             RowOperatorState::HashJoin(join) => join.set_limit_hint(rows),
             RowOperatorState::Lookup(join) => join.set_limit_hint(rows),
             RowOperatorState::Apply(apply) => apply.set_limit_hint(rows),
+            RowOperatorState::Sort(sort) => sort.set_limit_hint(rows),
+            RowOperatorState::Aggregate(aggregate) => aggregate.set_limit_hint(rows),
+            RowOperatorState::Window(window) => window.set_limit_hint(rows),
+            RowOperatorState::ProjectSet(operator) => operator.set_limit_hint(rows),
+            RowOperatorState::Set(set) => set.set_limit_hint(rows),
+            RowOperatorState::MergeAppend(merge) => merge.set_limit_hint(rows),
             _ => {}
         });
     }
@@ -290,13 +298,13 @@ impl RowOperatorState {
             ProgramOp::Aggregate { .. } => {
                 RowOperatorState::Aggregate(Box::new(aggregate::AggregateOperator::new(own)))
             }
-            ProgramOp::Sort(..) => RowOperatorState::Sort(Box::new(sort::SortOperator::new(own))),
+            ProgramOp::Sort { .. } => RowOperatorState::Sort(Box::new(sort::SortOperator::new(own))),
             ProgramOp::Distinct(_) | ProgramOp::Append(_) | ProgramOp::SetOp(..) => {
                 RowOperatorState::Set(Box::new(set::SetOperator::new(own)))
             }
             ProgramOp::MergeAppend(_) => RowOperatorState::MergeAppend(Box::new(merge_append::MergeAppend::new(own))),
             ProgramOp::Recursive(_) => RowOperatorState::Recursive(Box::new(recursive::RecursiveOperator::new(own))),
-            ProgramOp::Window(_) => RowOperatorState::Window(Box::new(window::WindowOperator::new(own))),
+            ProgramOp::Window { .. } => RowOperatorState::Window(Box::new(window::WindowOperator::new(own))),
             // The cache belongs to the Apply or the join above it.
             ProgramOp::Memoize(_) => RowOperatorState::new(&tree.inputs[0]),
             ProgramOp::Apply(..) => RowOperatorState::Apply(Box::new(apply::ApplyOperator::new(own))),

@@ -25,6 +25,11 @@ impl ProjectSet {
         ProjectSet { tree, input, rows: Vec::new().into_iter(), current: None }
     }
 
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.input.set_limit_hint(rows);
+    }
+
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();

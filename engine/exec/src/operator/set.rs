@@ -27,6 +27,8 @@ pub struct SetOperator {
     current: usize,
     /// A selector has yet to choose the input.
     is_selecting: bool,
+    /// The limit hint for the input that the selector chooses.
+    expected: Option<usize>,
     /// The side whose rows are only counted, until it has been read.
     right: Option<Operator>,
     /// The rest of the batch in which the table exceeded its share. It is from the right side if that is still being
@@ -79,6 +81,7 @@ impl SetOperator {
             inputs,
             current: 0,
             is_selecting,
+            expected: None,
             right,
             rest: Vec::new(),
             seen: new_join_table(),
@@ -86,6 +89,12 @@ impl SetOperator {
             memory: None,
             spilled: None,
         }
+    }
+
+    /// See `Operator::set_limit_hint`. The right side of EXCEPT and INTERSECT is read whole.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.expected = Some(rows);
+        self.inputs.iter_mut().for_each(|input| input.set_limit_hint(rows));
     }
 
     /// The next rows.
@@ -126,6 +135,9 @@ impl SetOperator {
             let key = context.evaluate(&selector.key, &[]).await?;
             self.inputs = self.tree.inputs[selector.inputs_for(&key)].iter().map(Operator::new).collect();
             self.is_selecting = false;
+            if let Some(rows) = self.expected {
+                self.set_limit_hint(rows);
+            }
         }
         while let Some(input) = self.inputs.get_mut(self.current) {
             if let Some(batch) = input.next(context).await? {

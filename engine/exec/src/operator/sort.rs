@@ -1,7 +1,8 @@
 //! ORDER BY. With a limit, only the rows that can come out are kept. Rows that exceed the share of the memory are
-//! sorted on disk (`spill`).
+//! sorted on disk (`spill`). An input that has the first keys of the order is sorted run by run (`presorted.rs`).
 
-use super::{BATCH_ROWS, Operator, non_empty_batch};
+use super::presorted::PresortedInput;
+use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
@@ -23,17 +24,19 @@ pub const SORT_ROW_OVERHEAD: usize = 3 * LIST_ROW_OVERHEAD;
 /// State of a sort.
 pub struct SortOperator {
     tree: Arc<ProgramNode>,
-    output: Option<SortOutput>,
+    /// `None` until the sort has started.
+    input: Option<PresortedInput>,
+    /// See `Operator::set_limit_hint`.
+    expected: Option<usize>,
+    /// The number of rows that may still come out.
+    wanted: usize,
+    output: SortOutput,
 }
 
-/// The sorted rows that have yet to come out.
+/// The sorted rows of a run that have yet to come out.
 enum SortOutput {
-    Memory {
-        rows: std::vec::IntoIter<KeyedRow>,
-        _memory: MemoryCharge,
-    },
-    /// With the number of rows that are still wanted.
-    Disk(SortedRows, usize),
+    Memory { rows: std::vec::IntoIter<KeyedRow>, _memory: MemoryCharge },
+    Disk(SortedRows),
     Done,
 }
 
@@ -42,44 +45,56 @@ type KeyedRow = (Vec<Value>, Row);
 impl SortOperator {
     /// An operator that has not started.
     pub fn new(tree: Arc<ProgramNode>) -> SortOperator {
-        SortOperator { tree, output: None }
+        SortOperator { tree, input: None, expected: None, wanted: usize::MAX, output: SortOutput::Done }
+    }
+
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.expected = Some(rows);
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let ProgramOp::Sort(keys, limit) = &self.tree.step else { return Ok(None) };
-        let output = match &mut self.output {
-            Some(output) => output,
+        let ProgramOp::Sort { keys, presorted, limit } = &self.tree.step else { return Ok(None) };
+        let input = match &mut self.input {
+            Some(input) => input,
             none => {
-                let limit = match limit {
-                    Some(limit) => {
-                        context.env.eval_borrowed(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok())
-                    }
-                    None => None,
-                };
-                let input = Operator::new(&self.tree.inputs[0]);
-                none.insert(sort(input, keys, limit.unwrap_or(usize::MAX), context).await?)
+                let limit = limit.as_ref().map(|limit| context.env.eval_borrowed(limit, &[])).transpose()?;
+                let limit = limit.and_then(|limit| usize::try_from(limit.as_i64()?).ok());
+                self.wanted = limit.unwrap_or(usize::MAX);
+                let leading = keys[..*presorted].iter().map(|key| key.expr.clone()).collect();
+                none.insert(PresortedInput::new(Operator::new(&self.tree.inputs[0]), leading, self.expected.or(limit)))
             }
         };
-        let batch: Vec<Row> = match output {
-            SortOutput::Memory { rows, .. } => rows.by_ref().take(BATCH_ROWS).map(|(_, row)| row).collect(),
-            SortOutput::Disk(rows, wanted) => {
-                let mut batch = rows.next_batch().await?.unwrap_or_default();
-                batch.truncate(*wanted);
-                *wanted -= batch.len();
-                batch
+        while self.wanted > 0 {
+            let mut batch: Vec<Row> = match &mut self.output {
+                SortOutput::Memory { rows, .. } => rows.by_ref().take(BATCH_ROWS).map(|(_, row)| row).collect(),
+                SortOutput::Disk(rows) => rows.next_batch().await?.unwrap_or_default(),
+                SortOutput::Done => Vec::new(),
+            };
+            if !batch.is_empty() {
+                batch.truncate(self.wanted);
+                self.wanted -= batch.len();
+                return Ok(Some(batch));
             }
-            SortOutput::Done => Vec::new(),
-        };
-        if batch.is_empty() {
-            *output = SortOutput::Done;
+            self.output = SortOutput::Done;
+            if input.has_ended() {
+                break;
+            }
+            self.output = sort(input, keys, self.wanted, context).await?;
         }
-        Ok(non_empty_batch(batch))
+        self.output = SortOutput::Done;
+        Ok(None)
     }
 }
 
-/// The first `limit` rows of `input` in the order of `keys`.
-async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut Context<'_>) -> Result<SortOutput> {
+/// The first `limit` rows of the next run of `input`, in the order of `keys`.
+async fn sort(
+    input: &mut PresortedInput,
+    keys: &[SortKey],
+    limit: usize,
+    context: &mut Context<'_>,
+) -> Result<SortOutput> {
     let (mut memory, mut rows) = (context.new_memory_charge("a sort"), Vec::<KeyedRow>::new());
     while let Some(batch) = input.next(context).await? {
         let mut batch = batch.into_iter();
@@ -95,10 +110,7 @@ async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut
             }
             if memory.must_spill() {
                 let rest = (batch.collect(), input);
-                return Ok(SortOutput::Disk(
-                    box_in_place(|| sort_on_disk((rows, memory), rest, keys, context)).await?,
-                    limit,
-                ));
+                return Ok(SortOutput::Disk(box_in_place(|| sort_on_disk((rows, memory), rest, keys, context)).await?));
             }
         }
     }
@@ -107,10 +119,10 @@ async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut
     Ok(SortOutput::Memory { rows: rows.into_iter(), _memory: memory })
 }
 
-/// Sorts the rows kept so far, the current batch and the rest of the input on disk.
+/// Sorts the rows kept so far, the current batch and the rest of the run on disk.
 async fn sort_on_disk(
     (kept, memory): (Vec<KeyedRow>, MemoryCharge),
-    (batch, mut input): (Vec<Row>, Operator),
+    (batch, input): (Vec<Row>, &mut PresortedInput),
     keys: &[SortKey],
     context: &mut Context<'_>,
 ) -> Result<SortedRows> {

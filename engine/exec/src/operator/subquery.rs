@@ -220,7 +220,7 @@ pub(super) fn is_repeatable(tree: &ProgramNode) -> bool {
         ProgramOp::Aggregate { groups, aggregates, .. } => {
             exprs.extend(groups.iter().chain(aggregates.iter().flat_map(aggregate_exprs)));
         }
-        ProgramOp::Sort(keys, limit) => exprs.extend(sort_key_exprs(keys).chain(limit)),
+        ProgramOp::Sort { keys, limit, .. } => exprs.extend(sort_key_exprs(keys).chain(limit)),
         ProgramOp::MergeAppend(keys) => exprs.extend(sort_key_exprs(keys)),
         ProgramOp::Limit(limit, offset, ties) => exprs.extend(sort_key_exprs(ties).chain(limit).chain(offset)),
         ProgramOp::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),

@@ -144,9 +144,20 @@ pub enum ProgramOp {
         aggregates: Vec<AggregateCall>,
         /// GROUPING SETS.
         sets: Vec<Vec<usize>>,
+        /// Values of the keys by which the input is sorted.
+        presorted: Vec<Expr>,
     },
-    Window(Window),
-    Sort(Vec<SortKey>, Option<Expr>),
+    Window {
+        window: Window,
+        /// Rows whose values are final come out before their partition ends.
+        emits_early: bool,
+    },
+    Sort {
+        keys: Vec<SortKey>,
+        /// The number of leading keys in whose order the input is.
+        presorted: usize,
+        limit: Option<Expr>,
+    },
     /// Row locks, with the layout of each leaf of each mark. Inputs are the rows, and the subqueries of the recheck.
     LockRows(Arc<LockRows>, Vec<Vec<ScanLayout>>),
     /// LIMIT and OFFSET, and the order of WITH TIES.
@@ -412,11 +423,18 @@ fn to_program_op(kind: &NodeKind) -> Result<ProgramOp> {
             ProgramOp::LookupJoin { scan: scan.clone(), layout, kind: *kind, filter: filter.clone() }
         }
         NodeKind::Probe { keys, values, .. } => ProgramOp::Probe(keys.clone(), values.clone()),
-        NodeKind::Aggregate { groups, aggregates, sets, .. } => {
-            ProgramOp::Aggregate { groups: groups.clone(), aggregates: aggregates.clone(), sets: sets.clone() }
+        NodeKind::Aggregate { groups, aggregates, sets, presorted, .. } => ProgramOp::Aggregate {
+            groups: groups.clone(),
+            aggregates: aggregates.clone(),
+            sets: sets.clone(),
+            presorted: presorted.clone(),
+        },
+        NodeKind::Window { window, emits_early, .. } => {
+            ProgramOp::Window { window: window.clone(), emits_early: *emits_early }
         }
-        NodeKind::Window { window, .. } => ProgramOp::Window(window.clone()),
-        NodeKind::Sort { keys, limit, .. } => ProgramOp::Sort(keys.clone(), limit.clone()),
+        NodeKind::Sort { keys, presorted, limit, .. } => {
+            ProgramOp::Sort { keys: keys.clone(), presorted: *presorted, limit: limit.clone() }
+        }
         NodeKind::LockRows { locking, .. } => {
             let layouts =
                 |mark: &RowMark| mark.leaves.iter().map(|leaf| ScanLayout::new(&leaf.scan)).collect::<Result<_>>();

@@ -39,10 +39,10 @@ impl ColumnarSuitability {
                 ProgramOp::HashJoin { kind, left_keys: _, right_keys: _, filter: _, reuse } => {
                     takes_many && !reuse && COLUMNAR_JOIN_KINDS.contains(kind)
                 }
-                ProgramOp::Aggregate { groups: _, aggregates, sets } => {
-                    takes_many && sets.is_empty() && aggregates.iter().all(is_unordered)
+                ProgramOp::Aggregate { groups: _, aggregates, sets, presorted } => {
+                    takes_many && sets.is_empty() && presorted.is_empty() && aggregates.iter().all(is_unordered)
                 }
-                ProgramOp::Sort(..) => takes_many,
+                ProgramOp::Sort { keys: _, presorted, limit: _ } => takes_many && *presorted == 0,
                 _ => false,
             };
         ColumnarSuitability { is_repeatable, runs_in_columns, rows }
@@ -81,7 +81,7 @@ fn has_no_effects(step: &ProgramOp) -> bool {
         ProgramOp::Aggregate { groups, aggregates, .. } => {
             are_pure(groups) && aggregates.iter().all(|call| are_pure(call.args.iter().chain(&call.filter)))
         }
-        ProgramOp::Sort(keys, ..) | ProgramOp::MergeAppend(keys) => are_pure(keys.iter().map(|key| &key.expr)),
+        ProgramOp::Sort { keys, .. } | ProgramOp::MergeAppend(keys) => are_pure(keys.iter().map(|key| &key.expr)),
         ProgramOp::Distinct(on) => are_pure(on.iter().flatten()),
         ProgramOp::Limit(..)
         | ProgramOp::Append(_)

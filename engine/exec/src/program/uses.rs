@@ -61,7 +61,7 @@ fn push_down_usage(tree: &mut Arc<ProgramNode>, mut uses: Vec<ValueUsage>) {
     let below = match step {
         ProgramOp::Scan(scan, layout) => return adapt_scan(scan, layout, &uses),
         ProgramOp::Filter(condition) | ProgramOp::Gate(condition) => vec![with_expr_usage(uses, [&*condition])],
-        ProgramOp::Sort(keys, _) | ProgramOp::Limit(_, _, keys) => {
+        ProgramOp::Sort { keys, .. } | ProgramOp::Limit(_, _, keys) => {
             vec![with_expr_usage(uses, keys.iter().map(|key| &key.expr))]
         }
         ProgramOp::Append(_) => vec![uses; inputs.len()],

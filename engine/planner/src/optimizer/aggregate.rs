@@ -1,17 +1,29 @@
 //! Groups and aggregates.
 //!
 //! A condition on keys that are plain columns holds for whole groups, and is pushed below the aggregation. A lone MIN
-//! or MAX of a column reads one row, if an index gives the rows in its order.
+//! or MAX of a column reads one row, if an index gives the rows in its order. The first groups under a LIMIT come from
+//! the first rows of an index of their keys.
 
 use super::build::{BuiltNode, Planner, Requirements};
+use super::order::{copied_column, definition_of, locks_or_has_effects};
 use super::scan::access::{self, ScanOrder};
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind};
+use crate::plan::{AggregateCall, AggregateFunction, Expr, Node, NodeKind, cost};
 use quorate_types::error::Result;
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
+
+/// The rows that make the first groups of an aggregation.
+pub(super) struct FirstGroups {
+    /// The order to ask of the input.
+    order: ScanOrder,
+    /// The number of its leading keys that are the same within each group.
+    group_keys: usize,
+    /// The estimated input rows of the groups that are read.
+    rows: f64,
+}
 
 impl Planner {
     pub(super) fn aggregate(
@@ -73,16 +85,54 @@ impl Planner {
             |(_, call): &(Col, AggregateCall)| call.distinct && call.filter.is_none() && call.order_by.is_empty();
         let keys: Vec<Expr> = groups.iter().map(|(_, expr)| expr.clone()).chain(read).collect();
         let needs_no_repeats = aggregates.iter().all(is_set) && below.order.is_empty();
-        if let Some(skipping) =
-            needs_no_repeats.then(|| self.skip_scan_requirements(&input, &down, &keys, 1.0)).flatten()
-        {
-            let mut built = self.build(input, down, &Requirements { columns: below.columns, ..skipping })?;
+        let skipping = needs_no_repeats.then(|| self.skip_scan_requirements(&input, &down, &keys, 1.0)).flatten();
+        let first = if sets.is_empty() { self.first_groups(&input, &groups, here.len(), want) } else { None };
+        let skips = skipping.is_some();
+        let mut built = match (&first, skipping) {
+            (Some(first), _) => {
+                let below = Requirements { order: first.order.clone(), expected: Some(first.rows), ..below };
+                self.build(input, down, &below)?
+            }
+            (None, Some(skipping)) => self.build(input, down, &Requirements { columns: below.columns, ..skipping })?,
+            (None, None) => self.build(input, down, &below).map(|built| self.limit_to_first_row(built, &below))?,
+        };
+        if skips {
             self.apply_skip_scan(&mut built, &keys, None);
-            return self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here));
         }
-        let built = self.build(input, down, &below)?;
-        let built = self.limit_to_first_row(built, &below);
-        self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here))
+        let built = self.aggregate_node(built, groups, sets, aggregates, first.as_ref(), want)?;
+        self.filter(built, here)
+    }
+
+    /// The rows to ask of `input`, if only the first groups that pass so many `conjuncts` are read, and an index may
+    /// give them.
+    pub(super) fn first_groups(
+        &mut self,
+        input: &Rel,
+        groups: &[(Col, Expr)],
+        conjuncts: usize,
+        want: &Requirements,
+    ) -> Option<FirstGroups> {
+        if groups.is_empty() || !self.allows(OptimizerRule::StreamingAggregate) {
+            return None;
+        }
+        let first = self.first_rows_before_filter(want, conjuncts)?;
+        let columns: BTreeSet<ColId> = groups.iter().filter_map(|(_, expr)| copied_column(expr)).collect();
+        let mut order = self.order_of_originals(&want.order, &|id| definition_of(id, groups).cloned());
+        let indexed = |id: ColId| self.stored_column(input, id).filter(|column| column.is_indexed);
+        // Without ORDER BY any key will do, and the one with the most values has the fewest ties.
+        if order.is_empty() {
+            let candidates = columns.iter().filter_map(|id| Some((*id, indexed(*id)?.distinct)));
+            order.push((candidates.max_by(|one, other| one.1.total_cmp(&other.1))?.0, false));
+        }
+        let group_keys =
+            self.leading_keys_over(&order, |id| columns.contains(&id)).min(self.leading_column_keys(&order));
+        let leading = order[..group_keys].iter().flat_map(|(id, _)| self.order_key_columns(*id));
+        let values = leading.map_while(indexed).map(|column| column.distinct).reduce(|all, one| all * one)?;
+        // The last wanted group is complete only when all rows that tie with it in the indexed keys have been read.
+        let size = self.group_size(input, groups.iter().map(|(_, expr)| expr))?;
+        let rows = first * size.rows + size.total / values;
+        let pays = rows < size.total * cost::MAX_EARLY_STOP_SHARE && !locks_or_has_effects(input);
+        pays.then_some(FirstGroups { order, group_keys, rows })
     }
 
     /// Moves volatile expressions into a projection below the groups. They run once for each aggregated row there, and
@@ -136,6 +186,8 @@ impl Planner {
         groups: Vec<(Col, Expr)>,
         sets: Vec<Vec<usize>>,
         aggregates: Vec<(Col, AggregateCall)>,
+        first: Option<&FirstGroups>,
+        want: &Requirements,
     ) -> Result<BuiltNode> {
         let mut layout = Vec::with_capacity(groups.len() + aggregates.len());
         let mut types = Vec::with_capacity(groups.len() + aggregates.len());
@@ -166,8 +218,23 @@ impl Planner {
             }
         }
         let keys = self.resolve_all_slots(keys, &built.layout)?;
-        let kind = NodeKind::Aggregate { input: Box::new(built.node), groups: keys, aggregates: calls, sets };
-        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: ScanOrder::new() })
+        let presorted = first.map(|first| self.presorted_group_keys(&built, first)).transpose()?.unwrap_or_default();
+        // Groups come out in the order of their first rows.
+        let order = want.order.iter().take(presorted.len()).copied().collect();
+        let kind =
+            NodeKind::Aggregate { input: Box::new(built.node), groups: keys, aggregates: calls, sets, presorted };
+        Ok(BuiltNode { node: Node { kind, types, rows }, layout, order })
+    }
+
+    /// The keys of the groups by which the rows of `built` are sorted, over its slots.
+    fn presorted_group_keys(&mut self, built: &BuiltNode, first: &FirstGroups) -> Result<Vec<Expr>> {
+        let order = first.order[..first.group_keys].to_vec();
+        let mut keys = self.sort_keys_over(&order, &built.layout, &built.node.types)?;
+        keys.truncate(self.presorted_keys(built, &order, first.rows));
+        if !keys.is_empty() {
+            self.record_rule_fired(OptimizerRule::StreamingAggregate);
+        }
+        Ok(keys.into_iter().map(|key| key.expr).collect())
     }
 }
 

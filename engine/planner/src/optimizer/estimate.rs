@@ -23,7 +23,7 @@ const UNANALYZED_TABLE_ROWS: f64 = 1_000.0;
 /// Sample rows that must pass for their share to count by itself.
 const MIN_SAMPLE_MATCHES: usize = 5;
 /// Distinct values of an expression, unless its columns have fewer.
-const DEFAULT_EXPR_DISTINCT_VALUES: f64 = 200.0;
+pub(super) const DEFAULT_EXPR_DISTINCT_VALUES: f64 = 200.0;
 
 /// A table as estimates see it.
 #[derive(Clone)]

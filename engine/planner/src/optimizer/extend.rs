@@ -2,7 +2,7 @@
 
 use super::build::{BuiltNode, Planner, Requirements, ScanSaving};
 use super::limit::apply_early_limit;
-use super::order::definition_of;
+use super::order::{definition_of, locks_or_has_effects};
 use super::scan::access::common_prefix_length;
 use crate::plan::analysis::implication::cast_preserves_values;
 use crate::plan::analysis::safety::{has_effects, has_subquery};
@@ -43,7 +43,10 @@ impl Planner {
             skipped: want.skipped,
             saving: want.saving,
         };
-        if !want.order.is_empty() && columns.iter().any(|(_, expr)| has_effects(expr)) {
+        // A sort key such as `random()` is computed for the order alone, so it is not needed for the rows that are not
+        // read.
+        let is_sort_key = |col: &Col| want.order.iter().any(|(id, _)| *id == col.id);
+        if !want.order.is_empty() && columns.iter().any(|(col, expr)| has_effects(expr) && !is_sort_key(col)) {
             below.saving = ScanSaving::WholeOrder;
         } else if below.expected.is_none() && !here.is_empty() {
             below.expected = self.first_rows_before_filter(want, here.len());
@@ -70,12 +73,21 @@ impl Planner {
         // Rows in the order of a column are in the order of its copy.
         let common = common_prefix_length(&built.order, &below.order);
         built.order[..common].copy_from_slice(&want.order[..common]);
+        // Under a prefix of the order, subqueries run for the first rows and for the ties of the last one.
+        let mut runs = self.rows_filtered;
+        if (1..below.order.len()).contains(&common)
+            && let Some(first) = self.first_rows(&below)
+        {
+            runs = Some(first + built.node.rows / self.distinct_order_values(&below.order[..common]));
+        }
+        let rows_filtered = std::mem::replace(&mut self.rows_filtered, runs);
         let mut computed = Vec::with_capacity(columns.len());
         for (col, expr) in columns {
             self.estimator.note_copy(col.id, &expr);
             let lifted = self.lift_subqueries(expr, &mut built)?;
             computed.push((col, lifted));
         }
+        self.rows_filtered = rows_filtered;
         let mut exprs = Vec::new();
         let mut types = Vec::new();
         let mut layout = Vec::new();
@@ -107,9 +119,17 @@ impl Planner {
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts
             .into_iter()
             .partition(|conjunct| columns_of(conjunct).is_disjoint(&own) && !conjunct.is_volatile());
-        let below = Requirements::columns(want.columns.clone())
-            .with_columns_of(&here)
-            .with_columns_of(functions.iter().flat_map(|(_, _, args)| args));
+        let mut args = functions.iter().flat_map(|(_, _, args)| args);
+        let mut below =
+            Requirements::columns(want.columns.clone()).with_columns_of(&here).with_columns_of(args.clone());
+        // The first rows come from the first input rows, though each may give none.
+        if self.leading_keys_over(&want.order, |id| !own.contains(&id)) > 0
+            && let Some(first) = self.first_rows_before_filter(want, here.len())
+            && !args.any(has_effects)
+            && !locks_or_has_effects(&input)
+        {
+            below = Requirements { order: want.order.clone(), expected: Some(first), ..below };
+        }
         let mut built = self.build(input, down, &below)?;
         let mut calls = Vec::with_capacity(functions.len());
         let mut added = Vec::with_capacity(functions.len());

@@ -9,7 +9,7 @@
 //!
 //! Invariant: both forms lock the same rows.
 
-use super::build::{BuiltNode, Planner, Requirements};
+use super::build::{BuiltNode, Planner, Requirements, ScanSaving};
 use super::scan::access;
 use crate::catalog::Table;
 use crate::plan::analysis::safety::has_subquery;
@@ -59,6 +59,10 @@ impl Planner {
         let limit = want.limit.clone().filter(|_| !skips && !self.options.meets_own_writes);
         let mut below = Requirements { limit, expected: self.expected_rows_read(want), skipped: 0.0, ..want.clone() }
             .with_columns_of(&condition);
+        // A sort above the locks reads all rows, and so locks them, unless they have its whole order.
+        if !want.order.is_empty() {
+            below.saving = ScanSaving::WholeOrder;
+        }
         let mut carried = self.columns_needed_for_lock(&tables, (&input, &conjuncts), want);
         let is_lazy = self.options.is_cursor || skips && want.limit.is_none();
         let may_push = tables.len() == 1 && condition.is_none() && !self.options.is_cursor;
@@ -72,7 +76,7 @@ impl Planner {
                 self.plan_tentatively(|planner| planner.build(input.clone(), conjuncts.clone(), &below))?;
             if push_locks_into_scans(&mut built, want, is_lazy) {
                 self.fired = self.fired.union(rules);
-                return Ok(built);
+                return Ok(without_partial_order(built, want));
             }
         }
         let mut recheck = None;
@@ -85,7 +89,7 @@ impl Planner {
         }
         below.columns.extend(&carried);
         let is_ordered = matches!(input, Rel::Sort { .. });
-        let mut built = self.build(input, conjuncts, &below)?;
+        let mut built = without_partial_order(self.build(input, conjuncts, &below)?, want);
         if may_push && push_locks_into_scans(&mut built, want, is_lazy) {
             return Ok(built);
         }
@@ -221,6 +225,13 @@ fn is_single_table_read(rel: &Rel) -> bool {
 
 fn has_order(built: &BuiltNode, want: &Requirements) -> bool {
     want.order.is_empty() || access::satisfies_order(&built.order, &want.order)
+}
+
+fn without_partial_order(mut built: BuiltNode, want: &Requirements) -> BuiltNode {
+    if !has_order(&built, want) {
+        built.order.clear();
+    }
+    built
 }
 
 /// Leaves the locks to the scans, if those can lock exactly the wanted rows.

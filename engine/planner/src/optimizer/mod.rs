@@ -11,6 +11,7 @@
 //!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT and set operations
 //!             limit        how many rows are needed at all            extend     computed columns
 //!             window       window functions                           parts      WITH queries that change rows
+//!             order        prefixes of an order under a limit         merge_append  ordered branches and partitions
 //!             lock         row locks: in scans, or above them
 //!             recheck      the conditions and columns that a cursor evaluates again for a changed row
 //!        ─► constants expressions that read no row are computed once
@@ -37,7 +38,9 @@ mod fold;
 mod join;
 mod limit;
 mod lock;
+mod merge_append;
 mod min_max;
+mod order;
 mod parts;
 mod recheck;
 mod recursion;

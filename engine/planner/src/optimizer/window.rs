@@ -48,7 +48,9 @@ impl Planner {
         };
         let mut below = used.with_columns_of(window.exprs());
         let first = self.first_window_rows(&input, &window, &here, want);
-        if first.is_some() {
+        // Without a sort below the window, the wanted order would decide how the rows are numbered.
+        let has_sort = !window.partition.is_empty() || !window.order.is_empty();
+        if first.is_some() && (has_sort || want.order.is_empty()) {
             below = Requirements { order: want.order.clone(), expected: first, ..below };
         }
         let BuiltNode { node, mut layout, order } =
@@ -83,11 +85,8 @@ impl Planner {
     /// The rows of `input` that a window reads for the first rows that pass the `conjuncts` above it, if these are few.
     fn first_window_rows(&self, input: &Rel, window: &Window, conjuncts: &[Expr], want: &Requirements) -> Option<f64> {
         let mut first = self.first_rows(want)?;
-        // Without a sort below the window, the wanted order would decide how the rows are numbered.
-        let has_sort = !window.partition.is_empty() || !window.order.is_empty();
         let is_whole = needs_whole_partition(window);
         if !self.allows(OptimizerRule::StreamingWindow)
-            || !has_sort && !want.order.is_empty()
             || is_whole && window.partition.is_empty()
             || locks_or_has_effects(input)
         {

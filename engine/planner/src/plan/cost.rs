@@ -29,6 +29,8 @@ const ONE_BOUND_SELECTIVITY: f64 = 0.3;
 const TWO_BOUNDS_SELECTIVITY: f64 = 0.05;
 /// Values that an array is taken to have whose length is not known.
 pub const DEFAULT_ARRAY_LENGTH: f64 = 10.0;
+/// The share of its input from which an operator that stops early loses against one that reads all in columns.
+pub const MAX_EARLY_STOP_SHARE: f64 = 0.5;
 
 /// Testing one condition.
 pub const CONDITION_COST: f64 = 8.0;
@@ -47,7 +49,7 @@ const WINDOW_ROW_COST: f64 = 200.0;
 /// Making a row of a system table.
 const SYSTEM_TABLE_ROW_COST: f64 = 2_000.0;
 /// Rows up to which look-ups have their lowest price; at ten times as many they have their highest.
-const SMALL_TABLE_ROWS: f64 = 10_000.0;
+pub const SMALL_TABLE_ROWS: f64 = 10_000.0;
 /// Keys that the read set of a transaction tracks individually.
 const MAX_TRACKED_READ_KEYS: f64 = 16_384.0;
 
@@ -133,12 +135,17 @@ fn cost_with_inputs(node: &Node, runs: f64) -> Cost {
             None => Cost::default().add_streaming_work(scan.cost),
         },
         NodeKind::VirtualScan { .. } => Cost::default().add_startup_work(node.rows * SYSTEM_TABLE_ROW_COST),
+        NodeKind::Sort { input, presorted: 1.., .. } => {
+            node_cost(input, runs).add_streaming_work(sort_cost(input.rows, Some(DEFAULT_LIMIT_ROWS)))
+        }
         NodeKind::Sort { input, limit, .. } => {
             node_cost(input, runs).add_blocking_work(sort_cost(input.rows, limit.as_ref().map(|_| DEFAULT_LIMIT_ROWS)))
         }
-        NodeKind::Aggregate { input, aggregates, .. } => {
+        NodeKind::Aggregate { input, aggregates, presorted, .. } => {
             let each = HASH_PROBE_COST + CONDITION_COST * aggregates.len() as f64;
-            node_cost(input, runs).add_blocking_work(input.rows * each + node.rows * HASH_BUILD_COST)
+            let work = input.rows * each + node.rows * HASH_BUILD_COST;
+            let below = node_cost(input, runs);
+            if presorted.is_empty() { below.add_blocking_work(work) } else { below.add_streaming_work(work) }
         }
         NodeKind::MergeAppend { inputs, .. } => {
             let costs = inputs.iter().map(|input| node_cost(input, runs));

@@ -151,12 +151,16 @@ pub enum NodeKind {
         /// GROUPING SETS: the key positions of each set; the other keys are NULL there. Empty means one set of all
         /// keys.
         sets: Vec<Vec<usize>>,
+        /// Values of the group keys by which the input is sorted. The groups so far come out whenever these change.
+        presorted: Vec<Expr>,
     },
     /// Appends the value of each call of the window to each row.
     Window {
         /// Rows in the order of the partitions and within them.
         input: Box<Node>,
         window: Window,
+        /// Only the first rows may be read, so those whose values are final come out before their partition ends.
+        emits_early: bool,
     },
     /// Sorted rows; with `limit`, only the first so many (top N).
     Sort {
@@ -164,6 +168,8 @@ pub enum NodeKind {
         input: Box<Node>,
         /// The sort keys.
         keys: Vec<SortKey>,
+        /// The number of leading keys in whose order the input is. Rows come out whenever these change.
+        presorted: usize,
         /// How many rows the nodes above want at most (limit plus offset), if that is known here.
         limit: Option<Expr>,
     },

@@ -58,9 +58,9 @@ impl Node {
             }
             NodeKind::NestedLoop { filter, .. } | NodeKind::Apply { guard: filter, .. } => filter.iter_mut().collect(),
             NodeKind::Probe { keys, values, .. } => keys.iter_mut().chain(values).collect(),
-            NodeKind::Aggregate { groups, aggregates, .. } => {
+            NodeKind::Aggregate { groups, aggregates, presorted, .. } => {
                 let read = aggregates.iter_mut().flat_map(|call| call.args.iter_mut().chain(&mut call.filter));
-                groups.iter_mut().chain(read).collect()
+                groups.iter_mut().chain(presorted).chain(read).collect()
             }
             NodeKind::Sort { keys, .. } | NodeKind::MergeAppend { keys, .. } => {
                 keys.iter_mut().map(|key| &mut key.expr).collect()

@@ -95,3 +95,21 @@ async fn dropped_indexes_are_freed_after_the_retention_unless_a_cursor_holds_the
     until(&client, tables, [0, 2, 0]).await;
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn the_rows_of_a_large_temporary_table_are_freed_like_any_others() {
+    let node = Node::start(NodeOptions::memory()).await.unwrap();
+    let client = node.gateway().client.clone();
+    let session = node.db().session().await.unwrap();
+    session.batch("CREATE TEMP TABLE batch AS SELECT generate_series(1, 200)").await.unwrap();
+    let table: u32 = session.query_one("SELECT 'batch'::regclass::int8", ()).await.unwrap();
+    session.batch("DROP TABLE batch").await.unwrap();
+    // The drop has deleted no row.
+    let mut txn = client.begin(quorate_txn::TxnOptions::default()).await.unwrap();
+    assert_eq!(txn.scan(quorate_txn::Scan::all(TableKeyPrefix::table_span(table))).await.unwrap().pairs.len(), 200);
+    drop(txn);
+    node.retain(Some(Duration::from_millis(200)));
+    until(&client, [table; 3], [0; 3]).await;
+    drop(session);
+    node.shutdown().await.unwrap();
+}

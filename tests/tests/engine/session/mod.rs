@@ -8,6 +8,7 @@ mod columns;
 mod deadlock;
 mod deep;
 mod expressions;
+mod first_rows;
 mod index_builds;
 mod jobs;
 mod large;

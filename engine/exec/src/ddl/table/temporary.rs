@@ -1,6 +1,8 @@
 //! Temporary relations: ordinary ones in a schema that belongs to a session, `pg_temp_` and its id.
 //!
-//! Invariant: the rows of a temporary table are deleted by the transaction that drops, truncates or rewrites it.
+//! The transaction that drops, truncates or rewrites a small temporary table deletes its rows, since a session may make
+//! thousands of them. The rows of a larger one are left to `space.rs`, like those of any table.
+//!
 //! Invariant: only its own session adds a name to a temporary schema, where it would hide other objects from that session.
 
 use crate::ddl::drop;
@@ -14,6 +16,9 @@ use quorate_storage::Feature;
 use quorate_txn::Scan;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
+
+/// Entries up to which a dropped index of a temporary table is deleted key by key.
+const MAX_DELETED_INDEX_ENTRIES: usize = 128;
 
 impl CatalogWriter<'_, '_> {
     /// The schema that a plan means; the session's temporary one is made when it is first asked for.
@@ -54,7 +59,7 @@ impl CatalogWriter<'_, '_> {
         if is_noted { declared } else { Persistence::Plain }
     }
 
-    /// Deletes the entries of those indexes of a temporary table that it no longer has.
+    /// Deletes the entries of those small indexes of a temporary table that it no longer has.
     pub(in crate::ddl) async fn delete_dropped_index_entries(
         &mut self,
         before: &Table,
@@ -65,13 +70,35 @@ impl CatalogWriter<'_, '_> {
         }
         let is_gone = |index: &&Index| after.is_none_or(|after| after.index(index.id).is_none());
         for index in before.all_indexes().filter(is_gone) {
-            let mut next = Some(crate::catalog::index_span(before, index.id));
-            while let Some(span) = next {
-                let page = self.context.txn.without_large_values().scan(Scan::all(span)).await?;
-                page.pairs.into_iter().for_each(|(key, _)| self.context.txn.delete(key.to_vec()));
-                self.context.txn.spill_if_needed().await?;
-                next = page.resume;
+            // While older nodes may exist, no space is freed in the background.
+            if !self.context.client.version().has(Feature::Changes) || self.is_small_index(before, index).await? {
+                self.delete_index_entries(before, index).await?;
             }
+        }
+        Ok(())
+    }
+
+    async fn is_small_index(&mut self, table: &Table, index: &Index) -> Result<bool> {
+        let mut next = Some(crate::catalog::index_span(table, index.id));
+        let mut entries = 0;
+        while entries <= MAX_DELETED_INDEX_ENTRIES
+            && let Some(span) = next
+        {
+            let first = Scan { limit: Some(MAX_DELETED_INDEX_ENTRIES as u64 + 1), ..Scan::all(span) };
+            let page = self.context.txn.without_large_values().scan(first).await?;
+            entries += page.pairs.len();
+            next = page.resume;
+        }
+        Ok(entries <= MAX_DELETED_INDEX_ENTRIES)
+    }
+
+    async fn delete_index_entries(&mut self, table: &Table, index: &Index) -> Result<()> {
+        let mut next = Some(crate::catalog::index_span(table, index.id));
+        while let Some(span) = next {
+            let page = self.context.txn.without_large_values().scan(Scan::all(span)).await?;
+            page.pairs.into_iter().for_each(|(key, _)| self.context.txn.delete(key.to_vec()));
+            self.context.txn.spill_if_needed().await?;
+            next = page.resume;
         }
         Ok(())
     }
@@ -109,9 +136,13 @@ pub async fn run_on_commit_actions(writer: &mut CatalogWriter<'_, '_>, schema: S
     let tables: Vec<Arc<Table>> = writer.view.tables_with_on_commit_action(schema).cloned().collect();
     let mut dropped = Vec::new();
     for table in &tables {
-        match table.persistence {
-            Persistence::Drop => dropped.push(ObjectAddress::whole(table.id.0)),
-            _ => writer.delete_dropped_index_entries(table, None).await?,
+        if table.persistence == Persistence::Drop {
+            dropped.push(ObjectAddress::whole(table.id.0));
+            continue;
+        }
+        // ON COMMIT DELETE ROWS keeps the indexes, so their entries must go however many they are.
+        for index in table.all_indexes() {
+            writer.delete_index_entries(table, index).await?;
         }
     }
     drop::drop_silently(writer, &dropped).await

@@ -1,4 +1,5 @@
-//! GROUP BY and aggregates. Groups come out in order of first appearance.
+//! GROUP BY and aggregates. Groups come out in order of first appearance. An input that is sorted by some of the keys
+//! is aggregated run by run (`presorted.rs`).
 //!
 //! ```text
 //!   this file        the operator: reads its input, or partial groups from the leaseholders
@@ -9,6 +10,7 @@
 pub(super) mod accumulator;
 mod groups;
 
+use super::presorted::PresortedInput;
 use super::scan::ScanOperator;
 use super::scan::pushdown::ScanOutput;
 use super::{BATCH_ROWS, Operator};
@@ -30,6 +32,10 @@ use std::sync::Arc;
 pub struct AggregateOperator {
     tree: Arc<ProgramNode>,
     is_begun: bool,
+    /// The input, while it has further runs.
+    source: Option<GroupSource>,
+    /// See `Operator::set_limit_hint`.
+    expected: Option<usize>,
     /// The groups in memory that have yet to come out.
     groups: std::vec::IntoIter<GroupState>,
     memory: Option<MemoryCharge>,
@@ -44,6 +50,8 @@ impl AggregateOperator {
         AggregateOperator {
             tree,
             is_begun: false,
+            source: None,
+            expected: None,
             groups: Vec::new().into_iter(),
             memory: None,
             overflow: None,
@@ -51,15 +59,34 @@ impl AggregateOperator {
         }
     }
 
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.expected = Some(rows);
+    }
+
     /// The next groups.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let ProgramOp::Aggregate { groups: keys, aggregates, sets } = &self.tree.step else { return Ok(None) };
+        let tree = self.tree.clone();
+        let ProgramOp::Aggregate { groups: keys, aggregates, sets, presorted } = &tree.step else { return Ok(None) };
         let shape = AggregationSpec { calls: aggregates, sets, width: keys.len() };
         if !std::mem::replace(&mut self.is_begun, true) {
-            let found = build_groups(&self.tree.inputs[0], keys, shape, context).await?;
+            self.source = Some(GroupSource::new(&tree.inputs[0], sets, presorted, self.expected));
+        }
+        loop {
+            if let Some(groups) = self.next_of_run(shape, context).await? {
+                return Ok(Some(groups));
+            }
+            let Some(mut source) = self.source.take() else { return Ok(None) };
+            let found = build_groups(&mut source, keys, shape, context).await?;
+            self.source = source.has_further_runs().then_some(source);
+            self.spilled = None;
             self.overflow = found.overflow.map(|(sorter, _)| sorter);
             (self.groups, self.memory) = (found.list.into_iter(), Some(found.memory));
         }
+    }
+
+    /// The next groups of the run that was read last: first those in memory, then the spilled ones.
+    async fn next_of_run(&mut self, shape: AggregationSpec<'_>, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let mut out = Vec::with_capacity(self.groups.len().min(BATCH_ROWS));
         while out.len() < BATCH_ROWS
             && let Some(group) = self.groups.next()
@@ -80,14 +107,14 @@ impl AggregateOperator {
     }
 }
 
-/// Reads all rows of `input` into their groups.
+/// Reads the rows of the next run into their groups.
 async fn build_groups(
-    input: &Arc<ProgramNode>,
+    source: &mut GroupSource,
     keys: &[Expr],
     shape: AggregationSpec<'_>,
     context: &mut Context<'_>,
 ) -> Result<GroupMap> {
-    let (mut source, mut found) = (GroupSource::new(input, shape.sets), GroupMap::new(shape, context.env));
+    let mut found = GroupMap::new(shape, context.env);
     let all: Vec<usize> = (0..keys.len()).collect();
     let sets = if shape.sets.is_empty() { std::slice::from_ref(&all) } else { shape.sets };
     // A set without keys has one group, even if there are no rows.
@@ -131,17 +158,21 @@ async fn build_groups(
 enum GroupSource {
     /// A table, whose leaseholders may aggregate; with the origin of its node, and whether it has yet to begin.
     Scan(Box<ScanOperator>, usize, bool),
-    Other(Operator),
+    Other(PresortedInput),
 }
 
 impl GroupSource {
-    fn new(tree: &Arc<ProgramNode>, sets: &[Vec<usize>]) -> GroupSource {
+    fn new(tree: &Arc<ProgramNode>, sets: &[Vec<usize>], presorted: &[Expr], expected: Option<usize>) -> GroupSource {
         match tree.step {
-            ProgramOp::Scan(..) if sets.is_empty() => {
+            ProgramOp::Scan(..) if sets.is_empty() && presorted.is_empty() => {
                 GroupSource::Scan(Box::new(ScanOperator::new(tree.clone())), tree.origin, true)
             }
-            _ => GroupSource::Other(Operator::new(tree)),
+            _ => GroupSource::Other(PresortedInput::new(Operator::new(tree), presorted.to_vec(), expected)),
         }
+    }
+
+    fn has_further_runs(&self) -> bool {
+        matches!(self, GroupSource::Other(input) if !input.has_ended())
     }
 
     async fn next(&mut self, grouping: FragmentGrouping<'_>, context: &mut Context<'_>) -> Result<Option<ScanOutput>> {
@@ -154,7 +185,7 @@ impl GroupSource {
                 context.end_operator_call(entered, rows);
                 batch
             }
-            GroupSource::Other(operator) => Ok(operator.next(context).await?.map(ScanOutput::Rows)),
+            GroupSource::Other(input) => Ok(input.next(context).await?.map(ScanOutput::Rows)),
         }
     }
 }

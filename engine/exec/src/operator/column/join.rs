@@ -220,6 +220,8 @@ impl ColumnarHashJoin {
 
     async fn take_left(&mut self, plan: &HashJoinSpec<'_>, context: &mut Context<'_>) -> Result<()> {
         let rows = match self.ahead.pop_front() {
+            // No left row can have a partner.
+            _ if self.hashed.rows.count == 0 && !plan.emits_unmatched_left() => None,
             None => self.left.next_batch(context).await?,
             ahead => ahead,
         };

@@ -104,7 +104,7 @@ impl ColumnOperator {
             ProgramOp::HashJoin { .. } => {
                 ColumnOperatorState::Join(Box::new(join::ColumnarHashJoin::new(tree, &needed)))
             }
-            ProgramOp::Sort(..) => ColumnOperatorState::Sort(Box::new(sort::ColumnarSort::new(tree, &needed))),
+            ProgramOp::Sort { .. } => ColumnOperatorState::Sort(Box::new(sort::ColumnarSort::new(tree, &needed))),
             ProgramOp::Aggregate { .. } | ProgramOp::Distinct(_) => {
                 ColumnOperatorState::Aggregate(Box::new(aggregate::ColumnarAggregate::new(tree)))
             }
@@ -124,8 +124,10 @@ impl ColumnOperator {
             ColumnOperatorState::Rows(operator) => operator.set_limit_hint(rows),
             // The row operator returns each distinct row as soon as it sees it.
             ColumnOperatorState::Aggregate(_) if matches!(self.tree.step, ProgramOp::Distinct(_)) => {
-                (self.state, self.is_prepared) =
-                    (ColumnOperatorState::Rows(Operator::new_row_operator(&self.tree)), true);
+                let mut operator = Operator::new_row_operator(&self.tree);
+                operator.set_limit_hint(rows);
+                self.state = ColumnOperatorState::Rows(operator);
+                self.is_prepared = true;
             }
             ColumnOperatorState::Aggregate(_) | ColumnOperatorState::Sort(_) | ColumnOperatorState::Done => {}
         });

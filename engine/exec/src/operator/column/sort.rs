@@ -32,7 +32,7 @@ fn key_columns(keys: &[SortKey], width: usize) -> Vec<(usize, SortDirection)> {
 impl ColumnarSort {
     pub(super) fn new(tree: &ProgramNode, needed: &[bool]) -> ColumnarSort {
         let mut below = needed.to_vec();
-        if let ProgramOp::Sort(keys, _) = &tree.step {
+        if let ProgramOp::Sort { keys, .. } = &tree.step {
             keys.iter().for_each(|key| mark_slots(&key.expr, &mut below));
         }
         let input = ColumnOperator::for_columns(&tree.inputs[0], below);
@@ -46,7 +46,7 @@ impl ColumnarSort {
 
     /// Sorts all rows; `false` if they do not fit into memory.
     pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
-        let ProgramOp::Sort(keys, limit) = &tree.step else { return Ok(false) };
+        let ProgramOp::Sort { keys, presorted: 0, limit } = &tree.step else { return Ok(false) };
         let limit = match limit {
             Some(limit) => {
                 context.env.eval_borrowed(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok())

@@ -1,5 +1,6 @@
 //! Hash join: the right input is hashed, and the left one probes. If the right input exceeds its share of the memory,
-//! the join continues in `sorted.rs`.
+//! the join continues in `sorted.rs`. If it has no key, the left input is read only for a join that keeps its unmatched
+//! rows.
 
 use super::sorted::{self, MergeJoinSide};
 use super::{JoinMatcher, MatchState};
@@ -80,6 +81,7 @@ impl HashJoin {
             return spilled.next_batch().await;
         }
         let Some(hashed) = self.hashed.clone() else { return Ok(None) };
+        let needs_left = !hashed.places.is_empty() || matches!(kind, JoinKind::Left | JoinKind::Full | JoinKind::Anti);
         let mut out = Vec::new();
         while out.len() < BATCH_ROWS {
             if let Some(row) = self.rows.next() {
@@ -88,7 +90,7 @@ impl HashJoin {
                 pairing.finish(row, &any, &mut out);
             } else if !out.is_empty() {
                 break;
-            } else if let Some(batch) = self.next_left(context).await? {
+            } else if needs_left && let Some(batch) = self.next_left(context).await? {
                 self.rows = batch.into_iter();
             } else {
                 for (row, _) in hashed.rows.iter().zip(&self.marks).filter(|(_, matched)| !**matched) {

@@ -220,6 +220,7 @@ fn exact_plan(tree: &ProgramNode, scan: &Scan, measure: Expr, limit: Option<usiz
     let kind = NodeKind::Sort {
         input: Box::new(Node { kind: whole, types: tree.types.clone(), rows }),
         keys: vec![SortKey { expr: measure, descending: false, nulls_first: false }],
+        presorted: 0,
         limit: limit.map(|limit| Expr::literal(Value::Int8(limit as i64), Type::Int8)),
     };
     Node { kind, types: tree.types.clone(), rows }

@@ -33,6 +33,31 @@ impl<'p> WindowCallState<'p> {
         })
     }
 
+    /// Whether the value for a row stays the same if the partition has further rows.
+    pub fn is_final(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<bool> {
+        use WindowFunction as W;
+        Ok(match self.call.function {
+            W::RowNumber | W::Rank | W::DenseRank => true,
+            W::PercentRank | W::CumeDist | W::Ntile => false,
+            W::Lag | W::Lead => {
+                self.shifted_position(place, partition, env)?.is_none_or(|other| other < partition.count() as i64)
+            }
+            // A row after the frame shows that the frame has all its peers.
+            W::FirstValue | W::LastValue | W::NthValue | W::Aggregate(_) => {
+                self.frames.frame_before_exclusion(place, partition, env)?.end < partition.count()
+            }
+        })
+    }
+
+    /// The position that `lag` or `lead` reads, which may be outside of the partition; `None` if the offset is NULL.
+    fn shifted_position(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<Option<i64>> {
+        let steps = match self.call.args.get(1) {
+            Some(offset) => partition.eval(offset, place, env)?.as_i64(),
+            None => Some(1),
+        };
+        Ok(steps.map(|steps| place as i64 + if self.call.function == WindowFunction::Lag { -steps } else { steps }))
+    }
+
     /// The value for a row. Rows are asked for in their order.
     pub fn value(&mut self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<Value> {
         use WindowFunction as W;
@@ -54,9 +79,7 @@ impl<'p> WindowCallState<'p> {
                 None => Value::Null,
             },
             W::Lag | W::Lead => {
-                let steps = if call.args.len() > 1 { arg(1, place)?.as_i64() } else { Some(1) };
-                let Some(steps) = steps else { return Ok(Value::Null) };
-                let other = place as i64 + if call.function == W::Lag { -steps } else { steps };
+                let Some(other) = self.shifted_position(place, partition, env)? else { return Ok(Value::Null) };
                 match usize::try_from(other) {
                     Ok(other) if other < rows => arg(0, other)?,
                     _ => arg(2, place)?,

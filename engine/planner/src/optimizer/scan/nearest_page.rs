@@ -105,7 +105,7 @@ impl Planner {
         let (BuiltNode { node, layout, order }, run) =
             self.add_row_numbering(found, WindowFunction::Rank, vec![distance.clone()]);
         let (types, rows, keys) = (node.types.clone(), node.rows, [&[ascending(run)], further].concat());
-        let kind = NodeKind::Sort { input: Box::new(node), keys, limit: None };
+        let kind = NodeKind::Sort { input: Box::new(node), keys, presorted: 0, limit: None };
         BuiltNode { node: Node { kind, types, rows }, layout, order }
     }
 
@@ -122,7 +122,7 @@ impl Planner {
         let (types, rows) = ([node.types.as_slice(), &[Type::Int8]].concat(), node.rows);
         let call = WindowCall { function, args: Vec::new(), frame: FrameSpec::default(), ty: Type::Int8 };
         let window = Window { partition: Vec::new(), order: peers, calls: vec![call] };
-        let kind = NodeKind::Window { input: Box::new(node), window };
+        let kind = NodeKind::Window { input: Box::new(node), window, emits_early: false };
         (BuiltNode { node: Node { kind, types, rows }, layout, order }, number)
     }
 }

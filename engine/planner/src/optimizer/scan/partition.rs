@@ -8,7 +8,8 @@
 //! decide here, and leave no trace in the plan. If the conditions give the whole key, a [`PartitionSelector`] finds the partition, and the gates
 //! of the others are not evaluated.
 //!
-//! Ranges of the first key of an order are read one after the other. For the first rows in any other order, the partitions are merged.
+//! Ranges of the first key of an order are read one after the other. For the first rows in any other order, the
+//! partitions are merged.
 
 use super::TableSource;
 use super::access::{self, ScanOrder};

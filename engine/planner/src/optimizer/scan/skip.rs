@@ -8,7 +8,7 @@
 //! The operators above stay, so a scan that gives more rows is right as well.
 
 use super::access::ScanOrder;
-use crate::optimizer::build::{BuiltNode, Planner, Requirements};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements, ScanSaving};
 use crate::optimizer::derive::as_column_equals_constant;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::OptimizerRule;
@@ -36,12 +36,18 @@ impl Planner {
         }
         let (mut rel, mut conditions) = (input, above.to_vec());
         while let Rel::Filter { input, .. } | Rel::Extend { input, .. } | Rel::Sort { input, .. } = rel {
-            if let Rel::Filter { predicate, .. } = rel {
-                conditions.extend(conjuncts_of(predicate.clone()));
+            match rel {
+                Rel::Filter { predicate, .. } => conditions.extend(conjuncts_of(predicate.clone())),
+                // Only projections may stand between the scan and the operator that drops the repetitions.
+                Rel::Extend { columns, .. } if columns.iter().any(|(_, expr)| expr.is_volatile()) => return None,
+                _ => {}
             }
             rel = input;
         }
         let Rel::Table { table, columns, lock: None, .. } = rel else { return None };
+        if table.partitioning.is_some() {
+            return None;
+        }
         let keys = key_column_ids(keys)?;
         let equal: BTreeSet<ColId> =
             conditions.iter().filter_map(as_column_equals_constant).flat_map(|(it, _)| columns_of(it)).collect();
@@ -60,6 +66,7 @@ impl Planner {
                 (begins_so && pays && !is_unique).then(|| Requirements {
                     order: order.to_vec(),
                     expected,
+                    saving: ScanSaving::SkipScan,
                     ..Requirements::default()
                 })
             },

@@ -365,8 +365,13 @@ impl ExplainBuilder<'_> {
                     locking.marks.iter().map(|mark| format!("{} {}", mark.alias, mark.lock)).collect(),
                 );
             }
-            NodeKind::Sort { input, keys, .. } => {
-                self.add_list_property("Sort Key", sort_keys(keys, &ColumnNames::of(input), outer));
+            NodeKind::Sort { input, keys, presorted, .. } => {
+                let names = ColumnNames::of(input);
+                self.add_list_property("Sort Key", sort_keys(keys, &names, outer));
+                if *presorted > 0 {
+                    let shown = keys[..*presorted].iter().map(|key| show(&key.expr, &names, outer)).collect();
+                    self.add_list_property("Presorted Key", shown);
+                }
             }
             NodeKind::MergeAppend { keys, .. } => {
                 self.add_list_property("Sort Key", sort_keys(keys, &ColumnNames::of(node), outer))
@@ -402,7 +407,9 @@ impl ExplainBuilder<'_> {
         }
         for input in inputs {
             match (&node.kind, &input.kind) {
-                (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
+                (NodeKind::Aggregate { groups, aggregates, sets, presorted, .. }, NodeKind::Scan(scan))
+                    if sets.is_empty() && presorted.is_empty() =>
+                {
                     self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
                 }
                 _ => self.explain_node(input, depth + 1, outer),
@@ -496,8 +503,10 @@ fn simple_operator_name(kind: &NodeKind) -> String {
         NodeKind::Project { .. } => "Project".into(),
         NodeKind::ProjectSet { .. } => "ProjectSet".into(),
         NodeKind::Aggregate { groups, .. } if groups.is_empty() => "Aggregate".into(),
-        NodeKind::Aggregate { .. } => "HashAggregate".into(),
+        NodeKind::Aggregate { presorted, .. } if presorted.is_empty() => "HashAggregate".into(),
+        NodeKind::Aggregate { .. } => "GroupAggregate".into(),
         NodeKind::Window { .. } => "WindowAgg".into(),
+        NodeKind::Sort { presorted: 1.., .. } => "Incremental Sort".into(),
         NodeKind::Sort { limit: Some(_), .. } => "Top-N Sort".into(),
         NodeKind::Sort { .. } => "Sort".into(),
         NodeKind::LockRows { .. } => "LockRows".into(),

@@ -41,7 +41,7 @@ impl ColumnNames {
                 names.extend(functions.iter().map(|(function, _)| function.name().to_string()));
                 names
             }
-            NodeKind::Window { input, window } => {
+            NodeKind::Window { input, window, .. } => {
                 let mut names = ColumnNames::of(input).0;
                 names.extend(window.calls.iter().map(|call| format!("{}() OVER (?)", call.function.name())));
                 names

@@ -7,7 +7,7 @@ use quorate_types::stack::recurse_metered;
 use quorate_types::write_json_string;
 
 /// Facts that are lists.
-const LIST_PROPERTIES: [&str; 4] = ["Output", "Sort Key", "Group Key", "Conflict Arbiter Indexes"];
+const LIST_PROPERTIES: [&str; 5] = ["Output", "Sort Key", "Presorted Key", "Group Key", "Conflict Arbiter Indexes"];
 
 /// The document of a plan, the operators of which come in the order of the text.
 pub(super) fn write(format: ExplainFormat, entries: &[ExplainEntry], measured: &[(&'static str, String)]) -> String {
