@@ -27,10 +27,9 @@ pub(crate) async fn current_key_column(
     let catalog = context.env.facts.catalog.clone();
     let table = catalog.table(table).ok_or_else(|| Error::internal("the table of CURRENT OF is unknown"))?;
     let position = position_of(context.env, name)?;
-    let read = key_in(&position, name, table)?;
-    let (Some(snapshot), Some(leaf)) = (position.query.snapshot, leaf_with_key(&catalog, table, read)) else {
-        return Ok(Value::Null);
-    };
+    let read = key_in(&position, name, &catalog, table)?;
+    let Some(snapshot) = position.query.snapshot else { return Err(Error::internal("a cursor has no snapshot")) };
+    let Some(leaf) = leaf_with_key(&catalog, table, read) else { return Ok(Value::Null) };
     let layout = TableLayout::new(leaf);
     let first = layout.primary.prefix_key(read);
     let mut key = Some(first.clone());
@@ -64,12 +63,13 @@ fn position_of(env: &Env, name: &str) -> Result<CursorPosition> {
     found.ok_or_else(|| Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist")))
 }
 
-/// The key that the cursor has read from `table`.
-fn key_in<'p>(position: &'p CursorPosition, name: &str, table: &Table) -> Result<&'p [Value]> {
+/// The key that the cursor has read from `table`, or from a partitioned table above it whose primary key it shares.
+fn key_in<'p>(position: &'p CursorPosition, name: &str, catalog: &CatalogView, table: &Table) -> Result<&'p [Value]> {
+    let is_above = |id: TableId| catalog.ancestors(table).any(|above| above.id == id && above.has_primary_key());
     let mut places = Vec::new();
     let mut start = 0;
     for (id, width) in position.query.keys.iter().flat_map(|keys| keys.iter()) {
-        if *id == table.id {
+        if *id == table.id || is_above(*id) {
             places.push(start..start + width);
         }
         start += width;

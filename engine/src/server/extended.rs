@@ -304,7 +304,10 @@ impl ClientConnection {
         let resumed = matches!(run.progress, CursorProgress::Running(_));
         let mut execution = match (std::mem::replace(&mut run.progress, CursorProgress::Taken), &run.statement.prepared)
         {
-            (CursorProgress::Running(execution), _) => *execution,
+            (CursorProgress::Running(mut execution), prepared) => {
+                prepared.iter().for_each(|query| self.session.measure_portal(query, &mut execution));
+                *execution
+            }
             (CursorProgress::Done(tag), _) => {
                 self.finish(run.name, &tag, Some(0));
                 return Ok(Ok(()));

@@ -108,13 +108,24 @@ impl Session {
 
     /// Notes the result of the call that began the statement.
     pub(super) fn record_statement_result(&mut self, result: &Result<Execution, Error>) {
-        match (result, &mut self.measure.running) {
-            (Ok(execution), Some(running)) if !execution.is_over() => {
-                (running.is_open, running.stream) = (true, execution.stream);
-            }
-            (Ok(execution), _) => self.end_measurement(Ok(execution.tag().rows.unwrap_or(0))),
-            (Err(error), _) => self.end_measurement(Err(error)),
+        match result {
+            Ok(execution) => self.record_execution_start(execution),
+            Err(error) => self.end_measurement(Err(error)),
         }
+    }
+
+    /// Ends the measurement of a statement that is over, and leaves that of another open.
+    pub(super) fn record_execution_start(&mut self, execution: &Execution) {
+        match &mut self.measure.running {
+            Some(running) if !execution.is_over() => (running.is_open, running.stream) = (true, execution.stream),
+            _ => self.end_measurement(Ok(execution.tag().rows.unwrap_or(0))),
+        }
+    }
+
+    /// Shows the session as idle, without counting the statement that it has begun.
+    pub(super) fn discard_measurement(&mut self) {
+        self.measure.running = None;
+        self.publish_transaction_state();
     }
 
     /// Ends the measurement of the open statement, if there is one, with this number of rows.

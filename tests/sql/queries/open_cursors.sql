@@ -74,6 +74,18 @@ UPDATE 1
 DELETE 0
 ROLLBACK
 
+-- A statement may name a partition of the cursor's table.
+BEGIN; DECLARE c CURSOR FOR SELECT note FROM price ORDER BY shop FOR UPDATE; MOVE c; DELETE FROM price_b WHERE CURRENT OF c; DELETE FROM price_a WHERE CURRENT OF c RETURNING note; ROLLBACK
+----
+BEGIN
+DECLARE CURSOR
+MOVE 1
+DELETE 0
+note
+first
+DELETE 1
+ROLLBACK
+
 -- In a routine: a loop over a cursor, a cursor in a variable, and the client's cursor.
 BEGIN; DO $$ DECLARE c CURSOR FOR SELECT * FROM step FOR UPDATE; BEGIN FOR r IN c LOOP UPDATE step SET place = r.place * 10 WHERE CURRENT OF c; END LOOP; END $$; SELECT * FROM step ORDER BY place
 ----
@@ -121,12 +133,12 @@ ERROR 24000: cursor "theirs" is not positioned on a row
 CONTEXT: SQL statement "UPDATE step SET name = upper(name) WHERE CURRENT OF c RETURNING name"
 PL/pgSQL function shout(refcursor) line 1 at SQL statement
 
-ROLLBACK; SELECT shout('unknown')
+ROLLBACK; DO $$ DECLARE c refcursor := 'unknown'; BEGIN DELETE FROM step WHERE CURRENT OF c; END $$
 ----
 ROLLBACK
-ERROR 42883: function shout(unknown) does not exist
-POSITION: 18
-HINT: No function matches the given name and argument types. You might need to add explicit type casts.
+ERROR 34000: cursor "unknown" does not exist
+CONTEXT: SQL statement "DELETE FROM step WHERE CURRENT OF c"
+PL/pgSQL function inline_code_block line 1 at SQL statement
 
 -- DDL must not change a table that a cursor reads.
 CREATE INDEX by_name ON step (name); CREATE TABLE owner (id int PRIMARY KEY); ALTER TABLE step ADD owner int REFERENCES owner; CREATE MATERIALIZED VIEW names AS SELECT name FROM step
@@ -152,21 +164,21 @@ ROLLBACK TO s; TRUNCATE owner CASCADE
 ----
 ROLLBACK
 NOTICE: truncate cascades to table "step"
-ERROR 55006: cannot TRUNCATE TABLE "step" because it is being used by active queries in this session
+ERROR 55006: cannot drop or rewrite "step" because it is being used by active queries in this session
 HINT: Close the cursor or the portal first.
 
 ROLLBACK TO s; DROP TABLE step CASCADE
 ----
 ROLLBACK
 NOTICE: drop cascades to materialized view names
-ERROR 55006: cannot DROP TABLE "step" because it is being used by active queries in this session
+ERROR 55006: cannot drop or rewrite "step" because it is being used by active queries in this session
 HINT: Close the cursor or the portal first.
 
 ROLLBACK TO s; DROP SCHEMA public CASCADE
 ----
 ROLLBACK
 NOTICE: drop cascades to 4 other objects
-ERROR 55006: cannot DROP SCHEMA "step" because it is being used by active queries in this session
+ERROR 55006: cannot drop or rewrite "step" because it is being used by active queries in this session
 HINT: Close the cursor or the portal first.
 
 ROLLBACK TO s; ALTER TABLE step ADD n int
@@ -179,12 +191,6 @@ ROLLBACK TO s; CREATE INDEX ON step (owner)
 ----
 ROLLBACK
 ERROR 55006: cannot CREATE INDEX "step" because it is being used by active queries in this session
-HINT: Close the cursor or the portal first.
-
-ROLLBACK TO s; DROP INDEX by_name
-----
-ROLLBACK
-ERROR 55006: cannot DROP INDEX "step" because it is being used by active queries in this session
 HINT: Close the cursor or the portal first.
 
 ROLLBACK TO s; REFRESH MATERIALIZED VIEW names
@@ -201,10 +207,11 @@ HINT: Close the cursor or the portal first.
 CONTEXT: SQL statement "TRUNCATE step"
 PL/pgSQL function inline_code_block line 1 at SQL statement
 
--- New names do no harm, nor does a change of another table.
-ROLLBACK TO s; ALTER TABLE step RENAME name TO title; ALTER TABLE step RENAME TO task; ALTER TABLE owner ADD n int; FETCH ALL c
+-- New names and the loss of an index do no harm, nor does a change of another table.
+ROLLBACK TO s; DROP INDEX by_name; ALTER TABLE step RENAME name TO title; ALTER TABLE step RENAME TO task; ALTER TABLE owner ADD n int; FETCH ALL c
 ----
 ROLLBACK
+DROP INDEX
 ALTER TABLE
 ALTER TABLE
 ALTER TABLE

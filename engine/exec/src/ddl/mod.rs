@@ -108,7 +108,7 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
         _ => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
     };
     let changed = changed.and_then(|change| {
-        change.view.as_ref().map_or(Ok(()), |new| in_use.refuse_loss(&facts.catalog, new, tag)).map(|()| change)
+        change.view.as_ref().map_or(Ok(()), |new| in_use.refuse_loss(&facts.catalog, new)).map(|()| change)
     });
     changed.inspect_err(|_| crate::eval::undo_call_effects(ddl_context.context.env))
 }

@@ -35,15 +35,14 @@ impl TablesInUse {
         changed.find(|table| self.0.contains(&table.id)).map_or(Ok(()), |table| Err(in_use_error(tag, &table)))
     }
 
-    /// Fails if a statement has taken away one of the tables, its rows or one of its indexes.
-    pub(super) fn refuse_loss(&self, old: &CatalogView, new: &CatalogView, tag: &str) -> Result<()> {
-        let is_kept = |before: &Table, after: &Table| {
-            before.key_prefix(before.primary.id) == after.key_prefix(after.primary.id)
-                && before.indexes.len() <= after.indexes.len()
-        };
+    /// Fails if a statement has taken away one of the tables, or its rows. The entries of a dropped index stay readable.
+    pub(super) fn refuse_loss(&self, old: &CatalogView, new: &CatalogView) -> Result<()> {
+        let rows_of = |table: &Arc<Table>| table.key_prefix(table.primary.id);
         let mut tables = self.0.iter().filter_map(|id| old.table(*id));
-        let lost = tables.find(|before| !new.table(before.id).is_some_and(|after| is_kept(before, after)));
-        lost.map_or(Ok(()), |table| Err(in_use_error(tag, table)))
+        match tables.find(|before| new.table(before.id).map(rows_of) != Some(rows_of(before))) {
+            Some(table) => Err(in_use_error("drop or rewrite", table)),
+            None => Ok(()),
+        }
     }
 }
 
@@ -74,7 +73,8 @@ fn named_tables(ddl: &Ddl) -> Vec<&Arc<Table>> {
     }
 }
 
-fn in_use_error(tag: &str, table: &Table) -> Error {
-    let message = format!("cannot {tag} \"{}\" because it is being used by active queries in this session", table.name);
+fn in_use_error(action: &str, table: &Table) -> Error {
+    let message =
+        format!("cannot {action} \"{}\" because it is being used by active queries in this session", table.name);
     Error::new(SqlState::OBJECT_IN_USE, message).with_hint("Close the cursor or the portal first.")
 }

@@ -77,13 +77,19 @@ impl SqlCursor {
 
     /// The cursor as `pg_cursors` and WHERE CURRENT OF see it.
     pub(super) fn to_listed_cursor(&self, name: &str) -> ListedCursor {
+        let position = match (&self.origin, &*self.progress.lock()) {
+            (CursorOrigin::Portal(_), CursorProgress::Running(execution)) if let Some(rows) = &execution.cursor => {
+                rows.query.position_on(rows.last_keys.as_ref(), 0)
+            }
+            _ => self.query.position_on(self.scroll.current(), self.column_count()),
+        };
         ListedCursor {
             name: name.to_owned(),
             statement: self.statement.clone(),
             is_holdable: matches!(self.origin, CursorOrigin::ToHold | CursorOrigin::Held),
             is_scrollable: self.scroll.can_go_back(),
             created: self.created,
-            position: self.query.position_on(self.scroll.current(), self.column_count()),
+            position,
         }
     }
 }

@@ -20,26 +20,33 @@ pub(in crate::session) struct CursorRows {
     locked: Option<LockedRows>,
     /// For a portal, whose client must not get the keys: the number of its columns.
     width: Option<usize>,
+    /// For a portal: the keys of the last row that was fetched, unless the fetch has gone past it.
+    pub(super) last_keys: Option<Row>,
+    /// It was opened at Bind, and its measurement has to begin with its first Execute.
+    is_unmeasured: bool,
     /// The charge for the parameters and the plan.
     _memory: MemoryCharge,
 }
 
 impl CursorRows {
-    /// Leaves out the locked rows that the transaction has changed since they were computed.
-    pub(in crate::session) fn keep_unchanged(
-        &self,
+    /// Leaves out the locked rows that the transaction has changed since they were computed. `is_past_end` says that the fetch has
+    /// asked for more rows than were left.
+    pub(in crate::session) fn pass_rows(
+        &mut self,
         txn: Option<&Transaction>,
         rows: Vec<Row>,
+        is_past_end: bool,
     ) -> Result<Vec<Row>, Error> {
         let mut kept = Vec::with_capacity(rows.len());
-        for mut row in rows {
-            if let (Some(locked), Some(txn)) = (&self.locked, txn)
-                && locked.are_changed(txn, &row)?
-            {
-                continue;
+        for row in rows {
+            match (&self.locked, txn) {
+                (Some(locked), Some(txn)) if locked.are_changed(txn, &row)? => {}
+                _ => kept.push(row),
             }
-            row.truncate(self.width.unwrap_or(usize::MAX));
-            kept.push(row);
+        }
+        if let Some(width) = self.width {
+            self.last_keys = if is_past_end { None } else { self.query.position_on(kept.last(), width).row_keys };
+            kept.iter_mut().for_each(|row| row.truncate(width));
         }
         Ok(kept)
     }
@@ -55,6 +62,9 @@ impl Session {
     ) -> Result<Execution, Error> {
         let DeclaredCursor { name, keys, locks, plan, .. } = declare;
         let program = Arc::new(Program::new(plan.clone())?);
+        if self.is_read_only() {
+            program.check_allowed_read_only()?;
+        }
         let mut memory = self.memory.reserve("cursors");
         memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
         let mut run = PlanRun::new(program, self.env_with_snapshot(params.to_vec())?);
@@ -67,7 +77,9 @@ impl Session {
         let locked = LockedRows::of(&query, &run);
         let width = if name.is_empty() { plan.columns.as_ref().map(Vec::len) } else { None };
         let stream = self.register_cursor_stream(Box::new(run), query.tables.clone(), first_rows).await?;
-        Ok(Execution::of_cursor(stream, CursorRows { query, locked, width, _memory: memory }))
+        let is_unmeasured = name.is_empty() && first_rows == 0;
+        let rows = CursorRows { query, locked, width, last_keys: None, is_unmeasured, _memory: memory };
+        Ok(Execution::of_cursor(stream, rows))
     }
 
     /// Runs a [declaration](Session::declaration_for_portal). `first_rows` is the limit of the Execute that has come, or else 0.
@@ -79,7 +91,19 @@ impl Session {
         first_rows: usize,
     ) -> Result<Execution, Error> {
         self.first_fetch_rows = first_rows;
-        self.execute(declaration, params, ExecuteMode::Pipelined).await
+        let execution = self.execute(declaration, params, ExecuteMode::Pipelined).await?;
+        if first_rows == 0 {
+            self.discard_measurement();
+        }
+        Ok(execution)
+    }
+
+    /// Shows and counts the query of a portal that was opened at Bind, when it gets its first Execute.
+    pub(crate) fn measure_portal(&mut self, query: &Prepared, execution: &mut Execution) {
+        if execution.cursor.as_mut().is_some_and(|rows| std::mem::take(&mut rows.is_unmeasured)) {
+            self.begin_measurement(query);
+            self.record_execution_start(execution);
+        }
     }
 
     /// One attempt of [`Session::start_portal`].

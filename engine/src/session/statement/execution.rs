@@ -394,8 +394,9 @@ impl Session {
         } else {
             execution.ready.drain(..max_rows).collect()
         };
-        if let Some(cursor) = &execution.cursor {
-            rows = cursor.keep_unchanged(self.block.as_ref().and_then(|block| block.txn.as_ref()), rows)?;
+        if let Some(cursor) = &mut execution.cursor {
+            let is_past_end = execution.stream.is_none() && rows.len() < max_rows;
+            rows = cursor.pass_rows(self.block.as_ref().and_then(|block| block.txn.as_ref()), rows, is_past_end)?;
         }
         self.export_named_type_values(&execution.declared, &mut rows)?;
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })

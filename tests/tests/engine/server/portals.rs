@@ -169,6 +169,7 @@ async fn a_portal_locks_the_rows_that_it_returns_and_leaves_out_changed_ones() {
             assert!(pipeline(raw, &[execute("p", 1)]).await.ends_with("D(-1) s Z(T)"));
             let free = ask(other, "SELECT id FROM t ORDER BY id FOR UPDATE SKIP LOCKED").await;
             assert_eq!(free, "T D(2) D(3) C(SELECT 2) Z(I)", "{level}");
+            assert_eq!(ask(raw, "DELETE FROM t WHERE CURRENT OF p RETURNING id").await, "T D(1) C(DELETE 1) Z(T)");
             ask(raw, "DELETE FROM t WHERE id = 2").await;
             assert_eq!(pipeline(raw, &[execute("p", 0)]).await, "D(-3) C(SELECT 1) Z(T)", "{level}");
             ask(raw, "ROLLBACK").await;
@@ -200,8 +201,25 @@ async fn a_portal_that_is_bound_ahead_needs_its_rights_and_its_columns() {
     ask(raw, "CREATE ROLE low; SAVEPOINT s; SET ROLE low").await;
     let refused = pipeline(raw, &[parse("TABLE t"), bind("p")]).await;
     assert!(refused.ends_with("E(42501 permission denied for table t) Z(E)"), "{refused}");
+    ask(raw, "ROLLBACK TO s; SET TRANSACTION READ ONLY").await;
+    let refused = pipeline(raw, &[parse("SELECT FROM t FOR UPDATE"), bind("p")]).await;
+    assert!(refused.contains("E(25006 "), "{refused}");
     ask(raw, "ROLLBACK TO s; PREPARE q AS TABLE t; ALTER TABLE t ADD n int").await;
     let refused = pipeline(raw, &[message(b'B', b"p\0q\0\0\0\0\0\0\0")]).await;
     assert!(refused.ends_with("E(0A000 cached plan must not change result type) Z(E)"), "{refused}");
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_portal_that_is_bound_ahead_counts_from_its_first_execute() {
+    let server = Server::start().await;
+    let other = &mut Raw::connect(&server).await;
+    let raw = &mut in_block(&server, "SERIALIZABLE").await;
+    pipeline(raw, &[parse("SELECT id AS bound FROM t"), bind("p")]).await;
+    let state = ask(other, "SELECT state FROM pg_stat_activity WHERE query LIKE 'SELECT id AS bound%'").await;
+    assert_eq!(state, "T D(idle in transaction) C(SELECT 1) Z(I)");
+    pipeline(raw, &[execute("p", 0)]).await;
+    let counted = "SELECT calls * 10 + rows FROM pg_stat_statements WHERE query ILIKE 'SELECT id AS bound%'";
+    assert_eq!(ask(other, counted).await, "T D(13) C(SELECT 1) Z(I)");
     server.stop().await;
 }
