@@ -147,3 +147,45 @@ k | once | twice
 1 | 2 | 2
 2 | 2 | 2
 SELECT 2
+
+-- A serial column of a partitioned table numbers the rows of all partitions from one sequence.
+CREATE TABLE visit (day int) PARTITION BY RANGE (day); CREATE TABLE visit1 PARTITION OF visit FOR VALUES FROM (0) TO (10);
+CREATE TABLE visit2 PARTITION OF visit DEFAULT PARTITION BY LIST (day); CREATE TABLE visit3 PARTITION OF visit2 DEFAULT;
+INSERT INTO visit VALUES (1), (2), (20)
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+INSERT 0 3
+
+ALTER TABLE visit ADD id serial, ADD other bigserial, ADD UNIQUE (day, id); INSERT INTO visit VALUES (3); INSERT INTO visit3 VALUES (30);
+TABLE visit ORDER BY id
+----
+ALTER TABLE
+INSERT 0 1
+INSERT 0 1
+day | id | other
+1 | 1 | 1
+2 | 2 | 2
+20 | 3 | 3
+3 | 4 | 4
+30 | 5 | 5
+SELECT 5
+
+SELECT adrelid::regclass::text, pg_get_expr(adbin, adrelid), attnotnull, pg_get_serial_sequence(adrelid::regclass::text, 'id')
+FROM pg_attrdef JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum WHERE attname = 'id' AND adrelid::regclass::text ~ '^visit' ORDER BY 1
+----
+adrelid | pg_get_expr | attnotnull | pg_get_serial_sequence
+visit | nextval('visit_id_seq'::regclass) | t | public.visit_id_seq
+visit1 | nextval('visit_id_seq'::regclass) | t | NULL
+visit2 | nextval('visit_id_seq'::regclass) | t | NULL
+visit3 | nextval('visit_id_seq'::regclass) | t | NULL
+SELECT 4
+
+ALTER TABLE visit DROP id; SELECT relname FROM pg_class WHERE relkind = 'S' AND relname ~ '^visit'
+----
+ALTER TABLE
+relname
+visit_other_seq
+SELECT 1

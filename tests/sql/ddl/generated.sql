@@ -303,3 +303,31 @@ INSERT INTO sides (len) VALUES (2)
 ----
 ERROR 428C9: cannot insert a non-DEFAULT value into column "area"
 DETAIL: Column "area" is a generated column.
+
+-- The condition of COPY runs before generated columns are computed.
+COPY side (len) FROM STDIN WHERE area > 0
+<<
+3
+----
+ERROR 42P10: generated columns are not supported in COPY FROM WHERE conditions
+DETAIL: Column "area" is a generated column.
+
+COPY side (len) FROM STDIN WHERE side IS NOT NULL
+<<
+3
+----
+ERROR 42P10: generated columns are not supported in COPY FROM WHERE conditions
+DETAIL: Column "area" is a generated column.
+
+COPY side (len) FROM STDIN WHERE len > 3
+<<
+3
+4
+----
+COPY 1
+
+TABLE side
+----
+len | area
+4 | 16
+SELECT 1

@@ -131,3 +131,67 @@ EXPLAIN ANALYZE CREATE TABLE measured AS SELECT 1
 ----
 ERROR 0A000: EXPLAIN ANALYZE of a definition is not supported
 HINT: Explain the query alone.
+
+-- A routine can measure a statement, which then runs.
+CREATE TABLE tally (n int); INSERT INTO tally VALUES (1), (2), (3);
+CREATE FUNCTION measured(sql text) RETURNS json LANGUAGE plpgsql AS $$
+DECLARE plan json; BEGIN EXECUTE 'EXPLAIN (ANALYZE, FORMAT JSON) ' || sql INTO plan USING 1; RETURN plan -> 0; END $$
+----
+CREATE TABLE
+INSERT 0 3
+CREATE FUNCTION
+
+SELECT plan -> 'Plan' ->> 'Actual Rows' AS found, json_typeof(plan -> 'Execution Time') FROM measured('SELECT * FROM tally WHERE n > $1') plan
+----
+found | json_typeof
+2 | number
+SELECT 1
+
+SELECT measured('UPDATE tally SET n = n + 10') IS NOT NULL; SELECT sum(n) FROM tally
+----
+?column?
+t
+SELECT 1
+sum
+36
+SELECT 1
+
+DO $$ DECLARE line text; last text; step int := 100; BEGIN
+  EXPLAIN ANALYZE UPDATE tally SET n = n + step INTO line;
+  FOR line IN EXPLAIN ANALYZE DELETE FROM tally WHERE n = 111 LOOP last := line; END LOOP;
+  RAISE NOTICE '% %', split_part(last, ':', 1), (SELECT sum(n) FROM tally);
+END $$
+----
+NOTICE: Execution Time 225
+DO
+
+BEGIN READ ONLY; SELECT measured('DELETE FROM tally')
+----
+BEGIN
+ERROR 25006: cannot execute DELETE in a read-only transaction
+CONTEXT: SQL statement "EXPLAIN (ANALYZE, FORMAT JSON) DELETE FROM tally"
+PL/pgSQL function measured(text) line 2 at EXECUTE
+
+ROLLBACK; CREATE ROLE onlooker; SET ROLE onlooker
+----
+ROLLBACK
+CREATE ROLE
+SET
+
+SELECT measured('TABLE tally')
+----
+ERROR 42501: permission denied for table tally
+CONTEXT: SQL statement "EXPLAIN (ANALYZE, FORMAT JSON) TABLE tally"
+PL/pgSQL function measured(text) line 2 at EXECUTE
+
+RESET ROLE; ALTER FUNCTION measured STABLE
+----
+RESET
+ALTER FUNCTION
+
+SELECT measured('DELETE FROM tally')
+----
+ERROR 0A000: DELETE is not allowed in a non-volatile function
+HINT: Declare it VOLATILE.
+CONTEXT: SQL statement "EXPLAIN (ANALYZE, FORMAT JSON) DELETE FROM tally"
+PL/pgSQL function measured(text) line 2 at EXECUTE

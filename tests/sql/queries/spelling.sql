@@ -93,3 +93,31 @@ a | count
 1 | 1
 NULL | 1
 SELECT 2
+
+-- The forms that need a second attempt work in any statement that holds an expression.
+CREATE TABLE ranked (n int, word text); INSERT INTO ranked VALUES (1, 'a'), (1, 'b'), (2, 'c'); ALTER TABLE ranked ENABLE ROW LEVEL SECURITY;
+CREATE POLICY best ON ranked USING (n IN (SELECT k FROM generate_series(1, 2) k ORDER BY k FETCH FIRST ROW WITH TIES));
+CREATE FUNCTION padded(word NCHAR(3) DEFAULT 'x'::NATIONAL CHAR(2)) RETURNS NCHAR RETURN word;
+CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE NOTICE 'fired for %', NEW.word; RETURN NEW; END $$;
+CREATE TRIGGER told BEFORE INSERT ON ranked FOR EACH ROW WHEN (NEW.word::NCHAR(1) = padded()) EXECUTE FUNCTION tell();
+CREATE PROCEDURE rank_word(word text) LANGUAGE sql AS 'INSERT INTO ranked VALUES (1, word)'; CALL rank_word('xy'::NCHAR(2)); CALL rank_word('y');
+CREATE ROLE ranker; GRANT SELECT ON ranked TO ranker; SET ROLE ranker; SELECT word FROM ranked ORDER BY 1; RESET ROLE
+----
+CREATE TABLE
+INSERT 0 3
+ALTER TABLE
+CREATE POLICY
+CREATE FUNCTION
+CREATE FUNCTION
+ERROR 42704: type "nchar" does not exist
+POSITION: 557
+
+-- Quorate only: PARTITIONS is its own clause.
+CREATE TABLE spread (id int PRIMARY KEY, doubled int GENERATED ALWAYS AS (id * 2) VIRTUAL) PARTITION BY HASH (id) PARTITIONS 2;
+INSERT INTO spread VALUES (21); TABLE spread
+----
+CREATE TABLE
+INSERT 0 1
+id | doubled
+21 | 42
+SELECT 1

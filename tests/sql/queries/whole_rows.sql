@@ -426,3 +426,33 @@ typname
 _duo
 duo
 SELECT 2
+
+-- The type of a whole row stays the same when its columns change.
+CREATE TABLE member (id int PRIMARY KEY, name text); INSERT INTO member VALUES (1, 'a');
+PREPARE whole (int) AS SELECT m, ARRAY[m] AS list, ROW(m) AS nested FROM member m WHERE id = $1; PREPARE spread AS TABLE member; EXECUTE whole (1)
+----
+CREATE TABLE
+INSERT 0 1
+PREPARE
+PREPARE
+m | list | nested
+(1,a) | {"(1,a)"} | ("(1,a)")
+SELECT 1
+
+ALTER TABLE member ADD is_open bool DEFAULT true; EXECUTE whole (1)
+----
+ALTER TABLE
+m | list | nested
+(1,a,t) | {"(1,a,t)"} | ("(1,a,t)")
+SELECT 1
+
+ALTER TABLE member DROP name; EXECUTE whole (1)
+----
+ALTER TABLE
+m | list | nested
+(1,t) | {"(1,t)"} | ("(1,t)")
+SELECT 1
+
+EXECUTE spread
+----
+ERROR 0A000: cached plan must not change result type

@@ -448,3 +448,48 @@ HINT: Read it in the statement itself.
 CREATE MATERIALIZED VIEW kept WITH (xmin) AS SELECT 1
 ----
 ERROR 22023: unrecognized parameter "xmin"
+
+-- No column may hide the stamps.
+ALTER TABLE old ADD xmin int
+----
+ERROR 42701: column name "xmin" conflicts with a system column name
+HINT: Give the column another name, or leave the table without the option xmin.
+
+ALTER TABLE old RENAME id TO xmin
+----
+ERROR 42701: column name "xmin" conflicts with a system column name
+HINT: Give the column another name, or leave the table without the option xmin.
+
+CREATE TABLE extent (xmin real, xmax real) WITH (xmin)
+----
+ERROR 42701: column name "xmin" conflicts with a system column name
+HINT: Give the column another name, or leave the table without the option xmin.
+
+CREATE TABLE extent (xmin real, xmax real) WITH (xmin = off)
+----
+CREATE TABLE
+
+ALTER TABLE extent SET (xmin)
+----
+ERROR 42701: column name "xmin" conflicts with a system column name
+HINT: Give the column another name, or leave the table without the option xmin.
+
+-- A stamp has no age, and no value before its row is written.
+SELECT count(*) FROM old WHERE age(xmin) < 1000
+----
+ERROR 0A000: age(xmin) of a row in a user's table is not supported
+POSITION: 32
+HINT: The xmin of a row is a version, which can only be compared for equality. Keep the time of a change in a column.
+
+SELECT age(version) FROM (SELECT version FROM versioned) v
+----
+ERROR 0A000: age(xmin) of a row in a user's table is not supported
+POSITION: 8
+HINT: The xmin of a row is a version, which can only be compared for equality. Keep the time of a change in a column.
+
+COPY old (id) FROM STDIN WHERE xmin <> '0'
+<<
+100
+----
+ERROR 42P10: system columns are not supported in COPY FROM WHERE conditions
+DETAIL: Column "xmin" is a system column.

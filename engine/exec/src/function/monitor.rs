@@ -5,14 +5,14 @@ use crate::broadcast::Broadcast;
 use crate::cluster::call::{ClusterCall, MonitorCall, TableCounter};
 use crate::eval::SessionFunctionCall;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table};
+use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table, system};
 use quorate_planner::plan::CatalogFn;
 use quorate_storage::Span;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::time::Duration;
 
-const DEFAULT_TABLESPACE_OID: u32 = 1_663;
+const DEFAULT_TABLESPACE_OID: u32 = system::TABLESPACES[0].0;
 
 fn request_monitor_call(call: &SessionFunctionCall<'_>, wanted: MonitorCall) -> Result<Value> {
     request_cluster_call(call, ClusterCall::Monitor(wanted), "a function that asks all nodes")
@@ -67,15 +67,16 @@ pub fn relation_size(call: &SessionFunctionCall<'_>, function: CatalogFn) -> Res
         CatalogFn::TotalRelationSize => (true, true),
         _ => (fork == "main", false),
     };
-    let spans = match call.env.facts.catalog.relation(oid_argument(call)) {
-        None => return Ok(Value::Null),
+    let (catalog, oid) = (&call.env.facts.catalog, oid_argument(call));
+    let spans = match catalog.relation(oid) {
+        None if catalog.listed_relation(oid).is_none() => return Ok(Value::Null),
         Some(Relation::Table(table)) => {
             index_spans(&table, |index| if index.id == table.primary.id { rows } else { indexes })
         }
         Some(Relation::Index(table, id)) => {
             index_spans(&table, |index| rows && index.id == id && id != table.primary.id)
         }
-        Some(Relation::Sequence(_) | Relation::Virtual(_)) => Vec::new(),
+        Some(Relation::Sequence(_) | Relation::Virtual(_)) | None => Vec::new(),
     };
     size_of_spans(call, spans)
 }

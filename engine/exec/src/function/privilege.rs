@@ -5,8 +5,9 @@
 use crate::eval::{Env, SessionFunctionCall};
 use quorate_function::value::text_value;
 use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, Rights};
-use quorate_planner::catalog::names::parse_qualified;
-use quorate_planner::catalog::{ActingRole, CatalogView, ColumnId, Relation, RoleId, SequenceId, system};
+use quorate_planner::catalog::{
+    ActingRole, CatalogView, ColumnId, ListedRelation, Relation, RoleId, SequenceId, system,
+};
 use quorate_planner::plan::PrivilegeFn;
 use quorate_planner::plan::needs::class_of;
 use quorate_types::budget::ListBuilder;
@@ -141,14 +142,13 @@ fn object_argument(call: &SessionFunctionCall<'_>, class: ObjectClass, place: us
             ObjectClass::Database => view.databases().any(|database| database.id.0 == id),
             ObjectClass::Schema => view.schema_name(quorate_planner::catalog::SchemaId(id)).is_some(),
             ObjectClass::Function => system::function_name(id).is_some() || view.routine(id).is_some(),
-            ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => view.relation(id).is_some(),
+            ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => view.listed_relation(id).is_some(),
             _ => true,
         };
         return Ok(exists.then_some(id));
     };
     let name = name.as_str();
-    let of_relation = matches!(class, ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence);
-    let kind = if of_relation { "relation" } else { class.name() };
+    let kind = class.name();
     let missing = |state: SqlState| Error::new(state, format!("{kind} \"{name}\" does not exist"));
     let found = match class {
         ObjectClass::Database => view
@@ -166,7 +166,7 @@ fn object_argument(call: &SessionFunctionCall<'_>, class: ObjectClass, place: us
             exact.or(found.copied()).ok_or_else(|| missing(SqlState::UNDEFINED_FUNCTION))?
         }
         ObjectClass::Type => Value::parse(name, &Type::Regtype, call.types)?.as_i64().unwrap_or_default() as u32,
-        ObjectClass::Language if name == "internal" || name == "sql" || name == "c" => 0,
+        ObjectClass::Language if ["internal", "c", "sql", "plpgsql"].contains(&name) => 0,
         ObjectClass::Tablespace if name.starts_with("pg_") => 0,
         ObjectClass::Collation
         | ObjectClass::Publication
@@ -177,14 +177,8 @@ fn object_argument(call: &SessionFunctionCall<'_>, class: ObjectClass, place: us
             return Err(missing(SqlState::UNDEFINED_OBJECT));
         }
         _ => {
-            let parts = parse_qualified(name).unwrap_or_default();
-            let relation = match parts.as_slice() {
-                [name] => view.resolve(&facts.search_path, None, name),
-                [schema, name] => view.resolve(&facts.search_path, Some(schema), name),
-                _ => None,
-            };
-            let relation = relation.ok_or_else(|| missing(SqlState::UNDEFINED_TABLE))?;
-            if class == ObjectClass::Sequence && !matches!(relation, Relation::Sequence(_)) {
+            let relation = view.listed_relation_named(&facts.search_path, name)?;
+            if class == ObjectClass::Sequence && !matches!(relation, ListedRelation::Relation(Relation::Sequence(_))) {
                 let message = format!("\"{name}\" is not a sequence");
                 return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
             }
@@ -196,30 +190,12 @@ fn object_argument(call: &SessionFunctionCall<'_>, class: ObjectClass, place: us
 
 /// The column that the argument names, or numbers.
 fn column_argument(call: &SessionFunctionCall<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
-    let found = statement_catalog(call).relation(relation);
-    let Some(Value::Text(name)) = call.args.get(place) else {
-        let number = ColumnId::of_number(call.int(place));
-        let exists = match &found {
-            Some(Relation::Table(table)) => table.column(number).is_some(),
-            Some(Relation::Virtual(table)) => (1..=table.columns.len()).contains(&(number.0 as usize)),
-            _ => false,
-        };
-        return Ok(exists.then_some(number));
-    };
-    let name = name.as_str();
-    let place = match &found {
-        Some(Relation::Table(table)) => table.attribute_named(name).map(|column| column.id),
-        Some(Relation::Virtual(table)) => {
-            let place = table.columns.iter().position(|(column, _)| *column == name);
-            place.and_then(|place| u32::try_from(place + 1).ok()).map(ColumnId)
-        }
-        _ => None,
-    };
-    let relation = found.as_ref().map_or("", |relation| relation.name());
-    place.map(Some).ok_or_else(|| {
-        let message = format!("column \"{name}\" of relation \"{relation}\" does not exist");
-        Error::new(SqlState::UNDEFINED_COLUMN, message)
-    })
+    let Some(relation) = statement_catalog(call).listed_relation(relation) else { return Ok(None) };
+    if let Some(Value::Text(name)) = call.args.get(place) {
+        return relation.column_named(name.as_str()).map(Some);
+    }
+    let column = ColumnId::of_number(call.int(place));
+    Ok(relation.column_name(column).map(|_| column))
 }
 
 /// `pg_has_role([user,] role, privilege)`

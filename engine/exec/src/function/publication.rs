@@ -6,7 +6,7 @@ use crate::eval::{Env, SessionFunctionCall};
 use quorate_function::value::text_value;
 use quorate_planner::binder::ExpressionToDeparse;
 use quorate_planner::catalog::publication::{ListedTable, PublishedTableRef};
-use quorate_planner::catalog::{Relation, Table, TableId};
+use quorate_planner::catalog::{Table, TableId};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -28,7 +28,8 @@ pub(crate) fn publication_tables(call: &SessionFunctionCall<'_>) -> Result<Value
 /// `pg_relation_is_publishable`
 pub(crate) fn is_publishable(call: &SessionFunctionCall<'_>, relation: u32) -> Value {
     let catalog = &call.env.facts.catalog;
-    catalog.relation(relation).map(|it| matches!(it, Relation::Table(table) if catalog.is_publishable(&table))).into()
+    let is_publishable = catalog.table(TableId(relation)).is_some_and(|table| catalog.is_publishable(table));
+    catalog.listed_relation(relation).map(|_| is_publishable).into()
 }
 
 /// `pg_get_replica_identity_index`

@@ -314,12 +314,9 @@ fn fill_pg_attribute(rows: &mut SystemRows<'_>) {
         }
         for index in named_indexes(&table) {
             let types = crate::function::key_types(&rows.env.facts.catalog, &table, index);
-            let names = index.keys().filter_map(|(key, expression)| match expression {
-                Some(expression) => Some(&expression.name),
-                None => table.column(key.column).map(|column| &column.name),
-            });
-            let included = index.include.iter().filter_map(|id| table.column(*id)).map(|it| (&it.name, &it.ty));
-            for ((name, ty), number) in names.zip(&types).chain(included).zip(1..) {
+            let included = index.include.iter().filter_map(|id| table.column(*id)).map(|it| &it.ty);
+            let columns = table.index_attribute_names(index).into_iter().zip(types.iter().chain(included));
+            for ((name, ty), number) in columns.zip(1..) {
                 add_attribute_row(
                     rows,
                     PgAttributeRow { relation: index.oid(), name, ty, number, column: None, not_null: false },

@@ -3,8 +3,8 @@
 use super::classes::default_oid;
 use crate::eval::Env;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, IndexMethod, ObjectAddress, ObjectPart, OperatorClass, RoleId, SchemaId, SharedDescriptor,
-    TableId, quote_ident, system,
+    CatalogView, ColumnId, IndexMethod, ListedRelation, ObjectAddress, ObjectPart, OperatorClass, Relation, RoleId,
+    SchemaId, SharedDescriptor, TableId, quote_ident, system,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, ObjectKind, Value};
@@ -86,8 +86,9 @@ impl ObjectDescriber<'_> {
             "pg_class" => self.describe_relation(id, column),
             "pg_attrdef" => self.default(id),
             "pg_rewrite" => {
-                let view = self.view.table(TableId(id)).filter(|table| table.view.is_some());
-                view.map(|_| format!("rule {} on {}", super::user_views::VIEW_RULE_NAME, self.describe_by_id(id)))
+                let is_view = self.view.table(TableId(id)).is_some_and(|table| table.view.is_some())
+                    || system::by_oid(id).is_some_and(|table| table.is_view);
+                is_view.then(|| format!("rule {} on {}", super::user_views::VIEW_RULE_NAME, self.describe_by_id(id)))
             }
             "pg_constraint" => self.describe_constraint(id).filter(|_| self.describe_policy(id).is_none()),
             "pg_policy" => self.describe_policy(id),
@@ -112,7 +113,11 @@ impl ObjectDescriber<'_> {
             }
             "pg_collation" => own("collation")
                 .or_else(|| named("collation", Collation::from_oid(id).map(|it| quote_ident(it.name())))),
+            "pg_language" if id == system::PLPGSQL_LANGUAGE_OID => Some("language plpgsql".to_owned()),
             "pg_language" => named("language", fixed("lanname")),
+            "pg_tablespace" => {
+                system::TABLESPACES.iter().find(|(own, _)| *own == id).map(|(_, name)| format!("tablespace {name}"))
+            }
             "pg_am" => named("access method", method_name(id).map(str::to_owned)),
             "pg_opclass" => named("operator class", describe_operator_class(id, class.name, ("opcname", "opcmethod"))),
             "pg_opfamily" => {
@@ -136,22 +141,18 @@ impl ObjectDescriber<'_> {
             let table = self.describe_relation(id, 0).filter(|whole| whole.starts_with("table "))?;
             return Some(format!("column {} of {table}", SYSTEM_COLUMNS.get(place)?));
         }
-        if let Some(table) = system::by_oid(id) {
-            let whole =
-                format!("{} {}", if table.is_view { "view" } else { "table" }, self.name(ObjectKind::Relation, id)?);
-            let Some(place) = place else { return Some(whole) };
-            return Some(format!("column {} of {whole}", table.columns.get(place)?.0));
-        }
-        let column = ColumnId(u32::try_from(number).ok()?);
-        let composite = self.view.composite_of_class(id);
-        match (composite, column.0) {
-            (Some(composite), 0) => Some(format!("composite {}", self.describe_by_id(composite.id))),
-            (Some(composite), _) => {
-                composite.as_table()?.column(column).map(|_| self.describe_column(composite.id, column))
+        let relation = self.view.listed_relation(id)?;
+        let whole = match &relation {
+            ListedRelation::Composite(composite) => format!("composite {}", self.describe_by_id(composite.id)),
+            ListedRelation::Relation(Relation::Virtual(table)) if !table.is_view => {
+                format!("table {}", self.name(ObjectKind::Relation, id)?)
             }
-            (None, 0) => self.view.relation(id).map(|_| self.describe_by_id(id)),
-            (None, _) => self.view.table(TableId(id))?.column(column).map(|_| self.describe_column(id, column)),
+            ListedRelation::Relation(_) => self.describe_by_id(id),
+        };
+        if number == 0 {
+            return Some(whole);
         }
+        Some(format!("column {} of {whole}", relation.column_name(ColumnId::of_number(number))?))
     }
 
     fn default(&self, oid: u32) -> Option<String> {

@@ -13,12 +13,12 @@ use crate::function::{
 use crate::system::{ObjectDescriber, type_attribute_value, user_views};
 use quorate_function::value::text_value;
 use quorate_planner::binder::{ExpressionToDeparse, view_text};
-use quorate_planner::catalog::names::parse_qualified;
+use quorate_planner::catalog::names::built_in_qualifier;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, Index, IndexMethod, Relation, RoleId, Table, TableId, quote_ident, system,
+    CatalogView, Index, IndexMethod, Relation, RoleId, Table, TableId, quote_ident, system,
 };
 use quorate_planner::plan::CatalogFn;
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::Result;
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
@@ -93,10 +93,8 @@ pub fn call(function: CatalogFn, call: &SessionFunctionCall<'_>) -> Result<Value
         F::FunctionIsVisible => Ok(match catalog(call).routine(oid_argument(call, 0)) {
             Some(routine) => Value::Bool(catalog(call).is_routine_visible(&call.env.facts.search_path, routine)),
             None => {
-                let is_on_path =
-                    |extension| catalog(call).extension_qualifier(&call.env.facts.search_path, extension).is_empty();
-                let is_visible = system::extension_of_member(oid_argument(call, 0)).is_none_or(is_on_path);
-                system::fixed_value("pg_proc", oid_argument(call, 0), "oid").map(|_| is_visible).into()
+                let qualifier = built_in_qualifier(catalog(call), &call.env.facts.search_path, oid_argument(call, 0));
+                system::fixed_value("pg_proc", oid_argument(call, 0), "oid").map(|_| qualifier.is_empty()).into()
             }
         }),
         F::CollationIsVisible => {
@@ -272,30 +270,9 @@ fn role_name(call: &SessionFunctionCall<'_>, argument: usize) -> String {
     role.map_or_else(|| format!("unknown (OID={oid})"), |role| role.name.clone())
 }
 
-fn table_named(call: &SessionFunctionCall<'_>, name: &str) -> Option<Arc<Table>> {
-    let parts = parse_qualified(name)?;
-    let (schema, name) = match parts.as_slice() {
-        [name] => (None, name),
-        [schema, name] => (Some(schema.as_str()), name),
-        _ => return None,
-    };
-    match catalog(call).resolve(&call.env.facts.search_path, schema, name)? {
-        Relation::Table(table) => Some(table),
-        _ => None,
-    }
-}
-
-fn undefined_relation_error(name: &str) -> Error {
-    Error::new(SqlState::UNDEFINED_TABLE, format!("relation \"{name}\" does not exist"))
-}
-
 fn serial_sequence(call: &SessionFunctionCall<'_>) -> Result<Value> {
-    let table = table_named(call, call.text(0)).ok_or_else(|| undefined_relation_error(call.text(0)))?;
-    let place = table.position_of_name(call.text(1)).ok_or_else(|| {
-        let message = format!("column \"{}\" of relation \"{}\" does not exist", call.text(1), table.name);
-        Error::new(SqlState::UNDEFINED_COLUMN, message)
-    })?;
-    let owner: (TableId, ColumnId) = (table.id, table.columns[place].id);
+    let relation = catalog(call).listed_relation_named(&call.env.facts.search_path, call.text(0))?;
+    let owner = (TableId(relation.oid()), relation.column_named(call.text(1))?);
     Ok(catalog(call).sequence_of(owner).map_or(Value::Null, |sequence| {
         let schema = catalog(call).schema_name(sequence.schema).unwrap_or_default();
         text_value(format!("{}.{}", quote_ident(schema), quote_ident(&sequence.name)))

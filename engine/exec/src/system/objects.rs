@@ -18,7 +18,7 @@ pub fn fill(rows: &mut SystemRows<'_>) {
         "pg_settings" => fill_settings(rows, rows.env),
         "pg_timezone_names" | "pg_timezone_abbrevs" => super::zones::fill(rows),
         "pg_tablespace" => {
-            for (id, name) in [(1663, "pg_default"), (1664, "pg_global")] {
+            for (id, name) in quorate_planner::catalog::system::TABLESPACES {
                 rows.push([("oid", oid(id)), ("spcname", text(name)), ("spcowner", oid(BUILT_IN_OWNER_OID))]);
             }
         }

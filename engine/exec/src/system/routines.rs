@@ -8,6 +8,7 @@ use crate::function::{parameter_default, trigger_condition};
 use quorate_planner::binder::body_text;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::routine::{Language, Mode, Parameter, Routine};
+use quorate_planner::catalog::system::PLPGSQL_LANGUAGE_OID;
 use quorate_planner::catalog::table::trigger::{FiringMode, Timing, Trigger, TriggerSwitch};
 use quorate_planner::catalog::{ColumnId, Deferrability, Table, system};
 use quorate_planner::plan::Volatility;
@@ -23,7 +24,6 @@ const PG_EXTENSION: u32 = 3_079;
 /// OIDs of languages.
 const INTERNAL_LANGUAGE_OID: u32 = 12;
 const SQL_LANGUAGE_OID: u32 = 14;
-const PLPGSQL_LANGUAGE_OID: u32 = 13_800;
 
 /// Adds the rows that these objects have in the table.
 pub fn fill(rows: &mut SystemRows<'_>) {

@@ -13,7 +13,7 @@ use super::kind::NameKind;
 use super::object::{Dependency, DependencyKind, ObjectAddress, ObjectPart};
 use super::sequence::Sequence;
 use super::stored::{StoredSql, UsedObject};
-use super::{CatalogView, ColumnId, SharedDescriptor, definition, parse_qualified};
+use super::{CatalogView, ColumnId, SharedDescriptor, base_id_of_oid, definition, parse_qualified};
 use imbl::{OrdMap, OrdSet};
 use quorate_types::Type;
 use std::sync::Arc;
@@ -54,7 +54,8 @@ impl DependencyGraph {
 pub fn uses_of_sql(user: ObjectAddress, stored: &StoredSql) -> impl Iterator<Item = Dependency> {
     stored.uses().into_iter().map(move |used| match used {
         UsedObject::Relation(id) | UsedObject::Type(id) | UsedObject::Routine(id) | UsedObject::Collation(id) => {
-            user.uses(ObjectAddress::whole(id), DependencyKind::Normal)
+            // A `regclass` constant may name a composite type.
+            user.uses(ObjectAddress::whole(base_id_of_oid(id)), DependencyKind::Normal)
         }
         UsedObject::Column(id, column) => user.uses(ObjectAddress::column(id, column), DependencyKind::Normal),
     })

@@ -12,7 +12,8 @@
 //!   descriptors    descriptor.rs, kind.rs, table/ (the parts of a table), sequence.rs, user_type.rs, routine.rs, extension.rs,
 //!                  collation.rs, publication.rs, statistics_object.rs, template.rs
 //!   one version    catalog_view/, basis.rs (the look-ups of a plan), system/ (system tables)
-//!   names          path.rs (search path), names.rs (`reg*` types), written_type.rs (built-in types)
+//!   names          path.rs (search path), names.rs (`reg*` types), listed.rs (names from `pg_class`),
+//!                  written_type.rs (built-in types)
 //!   stored SQL     stored.rs (name references), spelling.rs (current names), definition.rs (constants)
 //!   dependencies   object.rs, depend.rs
 //!   rights         access/
@@ -31,6 +32,7 @@ pub mod depend;
 mod descriptor;
 pub mod extension;
 mod kind;
+mod listed;
 pub mod names;
 mod object;
 mod path;
@@ -66,6 +68,7 @@ pub use descriptor::{
 };
 pub use extension::Extension;
 pub use kind::{CatalogObject, Descriptor, DescriptorKind, NameKind, ObjectName, SharedDescriptor};
+pub use listed::ListedRelation;
 pub use names::{CatalogNames, parse_qualified};
 pub use object::{Dependency, DependencyKind, ObjectAddress, ObjectPart};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};

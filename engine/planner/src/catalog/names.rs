@@ -2,13 +2,17 @@
 
 use super::access::acl::{ObjectClass, Rights};
 use super::access::rights::ActingRole;
+use super::listed::cross_database_error;
 use super::{CatalogView, SchemaId, SearchPath, system};
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::Result;
 use quorate_types::identifier::quote_ident;
 use quorate_types::record_types::RecordTypes;
 use quorate_types::spelling::{WrittenTypeName, split_signature};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
+
+/// `cstring[]`, which only the functions that read type modifiers mention.
+const CSTRING_ARRAY_OID: u32 = 1_263;
 
 /// The parts of a possibly qualified, possibly quoted name in a string; `None` if it is not one.
 pub fn parse_qualified(text: &str) -> Option<Vec<String>> {
@@ -51,12 +55,24 @@ pub fn object_sql_name(catalog: &CatalogView, path: Option<&SearchPath>, kind: O
     if kind == ObjectKind::Type {
         return Some(catalog.type_sql_name(path, &catalog.type_by_oid(oid, -1)?));
     }
+    if let Some(composite) = catalog.composite_of_class(oid) {
+        return Some(catalog.type_sql_name(path, &composite.ty));
+    }
     let relation = catalog.relation(oid)?;
     let name = quote_ident(relation.name());
     if path.is_some_and(|path| catalog.is_visible(path, &relation)) {
         return Some(name);
     }
     Some(format!("{}.{name}", quote_ident(catalog.schema_name(relation.schema())?)))
+}
+
+/// The schema and a dot, for a function or operator of the system or of an extension that the search path does not find.
+pub fn built_in_qualifier(catalog: &CatalogView, path: &SearchPath, oid: u32) -> String {
+    if let Some(extension) = system::extension_of_member(oid) {
+        return catalog.extension_qualifier(path, extension);
+    }
+    let hidden = system::function_schema(oid).filter(|schema| !catalog.path_schemas(path, true).contains(schema));
+    hidden.and_then(system::schema_name).map(|name| format!("{name}.")).unwrap_or_default()
 }
 
 /// The catalog as the `reg*` types see it from one session.
@@ -85,10 +101,7 @@ impl ObjectNames for CatalogNames {
 
     fn check_name(&self, name: &str) -> Result<()> {
         match parse_qualified(name).as_deref() {
-            Some(parts @ [database, _, _]) if !self.is_current_database(database) => {
-                let message = format!("cross-database references are not implemented: \"{}\"", parts.join("."));
-                Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message))
-            }
+            Some(parts @ [database, _, _]) if !self.is_current_database(database) => Err(cross_database_error(parts)),
             _ => Ok(()),
         }
     }
@@ -100,11 +113,11 @@ impl ObjectNames for CatalogNames {
         let parts = parse_qualified(name)?;
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
         match (kind, parts.as_slice()) {
-            (ObjectKind::Relation, [name]) => self.view.resolve(&self.path, None, name).map(|found| found.oid()),
+            (ObjectKind::Relation, [name]) => self.view.resolve_listed(&self.path, None, name).map(|found| found.oid()),
             (ObjectKind::Relation, [database, _, _]) if !self.is_current_database(database) => None,
             (ObjectKind::Relation, [schema, name] | [_, schema, name]) => {
                 self.usable_schema(schema)?;
-                self.view.resolve(&self.path, Some(schema), name).map(|found| found.oid())
+                self.view.resolve_listed(&self.path, Some(schema), name).map(|found| found.oid())
             }
             (ObjectKind::Schema, [name]) => self.view.schema_named(self.path.database, name).map(|id| id.0),
             (ObjectKind::Role, [name]) => self.view.role_named(name).map(|role| role.id.0),
@@ -118,10 +131,12 @@ impl ObjectNames for CatalogNames {
             {
                 Some(*only)
             }
-            (ObjectKind::Function, [name] | ["pg_catalog", name]) => match system::functions_named(name) {
-                [only] => Some(*only),
-                _ => None,
-            },
+            (ObjectKind::Function, [name] | [_, name]) => {
+                match built_in_functions_named(&parts[..parts.len() - 1], name).as_slice() {
+                    [only] => Some(*only),
+                    _ => None,
+                }
+            }
             _ => None,
         }
     }
@@ -157,11 +172,13 @@ impl ObjectNames for CatalogNames {
                 let name = system::function_name(oid)?;
                 let shown = quote_ident(name);
                 // A name that several functions share does not mean this one by itself.
-                let is_only = system::functions_named(name).len() == 1;
-                Some(if is_only { shown } else { format!("{}.{shown}", system::PG_CATALOG) })
+                let is_only = system::functions_named(name).len() == 1 && self.qualifier(oid).is_empty();
+                let schema = system::schema_name(system::function_schema(oid)?)?;
+                Some(if is_only { shown } else { format!("{schema}.{shown}") })
             }
             ObjectKind::Type => match self.view.type_by_oid(oid, -1) {
                 Some(ty) => Some(self.view.type_sql_name(Some(&self.path), &ty)),
+                None if oid == CSTRING_ARRAY_OID => Some("cstring[]".to_owned()),
                 None => {
                     let own =
                         || super::routine::routine_only_types().find(|(_, own)| *own == oid).map(|(name, _)| name);
@@ -181,10 +198,10 @@ impl ObjectNames for CatalogNames {
         let parts = parse_qualified(name)?;
         let (name, schema) = parts.split_last()?;
         let members = self.extension_functions_named(schema.last().map(String::as_str), name);
-        let known = system::functions_named(name).iter().filter(|_| schema.iter().all(|it| it == system::PG_CATALOG));
+        let known = built_in_functions_named(schema, name);
         let own = self.routines(schema.last().map(String::as_str), name);
         let own = own.iter().find(|routine| routine.input_types() == wanted).map(|routine| routine.id);
-        known.chain(&members).find(|oid| system::argument_types(**oid) == wanted).copied().or(own)
+        known.iter().chain(&members).find(|oid| system::argument_types(**oid) == wanted).copied().or(own)
     }
 
     fn signature_of(&self, oid: u32) -> Option<String> {
@@ -218,6 +235,15 @@ impl ObjectNames for CatalogNames {
     }
 }
 
+/// The built-in functions of this name, in the schema that is written before it, if there is one.
+fn built_in_functions_named(qualifiers: &[impl AsRef<str>], name: &str) -> Vec<u32> {
+    let is_meant = |oid: &u32| {
+        let own = system::function_schema(*oid).and_then(system::schema_name);
+        qualifiers.iter().all(|schema| Some(schema.as_ref()) == own)
+    };
+    system::functions_named(name).iter().copied().filter(is_meant).collect()
+}
+
 /// The symbol of a built-in operator and the types of its operands; the first is 0 for a prefix.
 fn operator(oid: u32) -> Option<(&'static str, u32, u32)> {
     let column = |name| system::fixed_value("pg_operator", oid, name);
@@ -240,9 +266,8 @@ impl CatalogNames {
         system::members_named(name).filter(|(extension, _)| is_found(extension)).map(|(_, oid)| oid).collect()
     }
 
-    /// The schema and a dot, for a member of an extension that the search path does not find.
     fn qualifier(&self, oid: u32) -> String {
-        system::extension_of_member(oid).map(|it| self.view.extension_qualifier(&self.path, it)).unwrap_or_default()
+        built_in_qualifier(&self.view, &self.path, oid)
     }
 
     fn type_oid(&self, name: &str) -> Option<u32> {
@@ -297,7 +322,10 @@ impl CatalogNames {
             return Some(ty.oid());
         }
         let is_in_catalog = spelling.qualifiers.iter().all(|schema| schema == system::PG_CATALOG);
-        let name = Some(spelling.name.as_str()).filter(|_| is_in_catalog && !spelling.is_array)?;
+        let name = is_in_catalog.then_some(spelling.name.as_str())?;
+        if spelling.is_array {
+            return (name == "cstring").then_some(CSTRING_ARRAY_OID);
+        }
         system::pseudo_type(name)
             .or_else(|| super::routine::routine_only_types().find(|(own, _)| *own == name).map(|it| it.1))
     }

@@ -44,3 +44,17 @@ async fn statistics_of_uncommitted_rows_are_shown_to_their_session_alone() {
     assert!(answer(&mut other, values).await.contains("{7}"));
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn analyses_that_overlap_count_a_load_once() {
+    let node = node().await;
+    let mut first = connect(node.gateway(), "postgres").await.unwrap();
+    let mut second = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut first, &["create table t (id int primary key)", "insert into t select generate_series(1, 400)"]).await;
+    tokio::join!(run_all(&mut first, &["analyze t"]), run_all(&mut second, &["analyze t"]));
+    assert!(answer(&mut first, "explain table t").await.contains("rows=400"));
+    run_all(&mut first, &["insert into t select generate_series(401, 450)"]).await;
+    let counts = "select n_live_tup, n_mod_since_analyze from pg_stat_user_tables";
+    assert_eq!(answer(&mut first, counts).await, "n_live_tup | n_mod_since_analyze\n450 | 50\nSELECT 1\n");
+    node.shutdown().await.unwrap();
+}

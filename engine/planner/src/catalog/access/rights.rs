@@ -16,7 +16,7 @@ use crate::catalog::descriptor::{ColumnId, DatabaseId, FIRST_USER_OID, RoleId};
 use crate::catalog::descriptor::{POSTGRES_DATABASE, POSTGRES_ROLE, PUBLIC_SCHEMA};
 use crate::catalog::routine::Routine;
 use crate::catalog::table::row_stamp::XMIN_COLUMN_ID;
-use crate::catalog::{CatalogView, Relation, SchemaId, VirtualTable, base_id_of_oid, system};
+use crate::catalog::{CatalogView, ListedRelation, Relation, SchemaId, VirtualTable, base_id_of_oid, system};
 use quorate_types::error::{Error, Result, SqlState};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -184,9 +184,10 @@ impl CatalogView {
             ObjectClass::Schema if self.is_initial_public_schema(id) => return Some(DATABASE_OWNER_ROLE),
             ObjectClass::Schema => self.schema_name(SchemaId(id)).is_some(),
             ObjectClass::Database => self.database(DatabaseId(id)).is_some(),
-            ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => match self.relation(id)? {
-                Relation::Index(table, _) => return self.owner(class, table.id.0),
-                _ => true,
+            ObjectClass::Table | ObjectClass::Column | ObjectClass::Sequence => match self.listed_relation(id)? {
+                ListedRelation::Relation(Relation::Index(table, _)) => return self.owner(class, table.id.0),
+                ListedRelation::Composite(composite) => return self.owner(ObjectClass::Type, composite.id),
+                ListedRelation::Relation(_) => true,
             },
             ObjectClass::Collation => self.collation_name(id).is_some(),
             ObjectClass::Publication => self.get::<crate::catalog::publication::Publication>(id).is_some(),

@@ -17,8 +17,8 @@ use std::sync::{Arc, LazyLock};
 
 pub use facts::{
     TypeStorageInfo, argument_types, btree_class, collations, description, equal_operator, extension_of_member,
-    fixed_rows, fixed_value, function_name, functions_named, has_operator, io_function, member_rows, members_named,
-    operator_of, pseudo_type, pseudo_type_name, same_type_operator, type_storage_info,
+    fixed_rows, fixed_value, function_name, function_schema, functions_named, has_operator, io_function, member_rows,
+    members_named, operator_of, pseudo_type, pseudo_type_name, same_type_operator, type_storage_info,
 };
 pub use refused::unsupported_relation_error;
 
@@ -40,6 +40,10 @@ pub const PG_NAMESPACE_OID: u32 = 2_615;
 /// OID of `plpgsql`, the one extension that tools expect in every database. The schema `quorate` is listed as its member, so that
 /// pg_dump leaves it out.
 pub const PLPGSQL_OID: u32 = 12_798;
+/// OID of the language `plpgsql`.
+pub const PLPGSQL_LANGUAGE_OID: u32 = 13_800;
+/// The rows of `pg_tablespace`. All tables are in the first.
+pub const TABLESPACES: [(u32, &str); 2] = [(1_663, "pg_default"), (1_664, "pg_global")];
 /// The role that stands for the owner of the current database. It owns the schema `public`.
 pub const DATABASE_OWNER_OID: u32 = 6_171;
 

@@ -386,6 +386,16 @@ impl Table {
         self.primary_key().is_some_and(|key| key.id == index.id)
     }
 
+    /// The names of an index's columns in `pg_attribute`: its keys, then those of INCLUDE.
+    pub fn index_attribute_names<'t>(&'t self, index: &'t Index) -> Vec<&'t str> {
+        let name = |id| self.column(id).map(|column| column.name.as_str());
+        let keys = index.keys().filter_map(|(key, expression)| match expression {
+            Some(expression) => Some(expression.name.as_str()),
+            None => name(key.column),
+        });
+        keys.chain(index.include.iter().filter_map(|id| name(*id))).collect()
+    }
+
     /// The positions of the INCLUDE columns that the entries of an index hold: those whose values decode exactly.
     pub fn included_positions(&self, index: &Index) -> Vec<usize> {
         let held = index.include.iter().filter(|_| index.method.is_ordered());

@@ -135,6 +135,11 @@ pub fn function_name(oid: u32) -> Option<&'static str> {
     fixed_value("pg_proc", oid, "proname")?.as_str()
 }
 
+/// The schema of a built-in function.
+pub fn function_schema(oid: u32) -> Option<super::SchemaId> {
+    Some(super::SchemaId(oid_at(fixed_row("pg_proc", oid)?, column_position("pg_proc", "pronamespace"))))
+}
+
 /// The name of a type that only functions of PostgreSQL mention, such as `cstring` or `anyelement`.
 pub fn pseudo_type_name(oid: u32) -> Option<&'static str> {
     fixed_value("pg_type", oid, "typname")?.as_str()
