@@ -193,9 +193,9 @@ RESET
 ALTER TABLE
 ALTER TABLE
 table_name
-a_1, a_4, u4
-a_1, b_1, c_1_old, b_1_then, a_t
-a_2, a_t, u3, u3_2
+a_1, a_t, u3, u3_2
+a_1, b_1, c_1_old, b_1_then, a_4
+a_2, a_4, u4
 a_2, b_2, c_2
 SELECT 4
 

@@ -127,15 +127,21 @@ count
 6
 SELECT 1
 
--- PostgreSQL gives the index a new OID here, and moves its dependents there.
-REINDEX INDEX CONCURRENTLY job_state
+-- Only this way gives an index a new OID.
+TRUNCATE copied; DELETE FROM noted; INSERT INTO noted TABLE facts
+----
+TRUNCATE TABLE
+DELETE 13
+INSERT 0 15
+
+REINDEX INDEX CONCURRENTLY copied_state_idx
 ----
 REINDEX
 
-SELECT plain, obj_description(plain, 'pg_class') FROM watched
+SELECT count(*), obj_description('copied_state_idx'::regclass, 'pg_class') FROM changed
 ----
-plain | obj_description
-job_state | states
+count | obj_description
+1 | states
 SELECT 1
 
 ALTER TABLE job DROP state CASCADE; SELECT indexname FROM pg_indexes WHERE tablename = 'job'
@@ -144,3 +150,27 @@ NOTICE: drop cascades to view watched
 ALTER TABLE
 indexname
 SELECT 0
+
+-- Quorate only from here on: PostgreSQL keeps no history.
+CREATE TABLE kept (id int PRIMARY KEY, n int UNIQUE); CREATE TABLE upkeep AS SELECT 'kept_pkey'::regclass AS key, 'kept_n_key'::regclass AS other;
+COMMENT ON INDEX kept_n_key IS 'numbers'; TRUNCATE kept; INSERT INTO kept VALUES (1, 1)
+----
+CREATE TABLE
+SELECT 1
+COMMENT
+TRUNCATE TABLE
+INSERT 0 1
+
+DROP TABLE kept
+----
+DROP TABLE
+
+UNDROP TABLE kept
+----
+UNDROP TABLE
+
+SELECT *, obj_description(other, 'pg_class'), (SELECT id FROM kept WHERE n = 1) FROM upkeep
+----
+key | other | obj_description | id
+kept_pkey | kept_n_key | numbers | 1
+SELECT 1

@@ -142,3 +142,16 @@ async fn a_view_of_version_4_keeps_the_order_of_an_argument() {
     assert_eq!(node.db().query_one::<(i32, i32)>("SELECT * FROM v", ()).await.unwrap(), (1, 3));
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn an_index_keeps_its_oid_from_version_7_on() {
+    // Nodes of version 6 could not read a descriptor that keeps the OID.
+    let script =
+        "CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE noted AS SELECT 't_pkey'::regclass::oid AS id; TRUNCATE t;
+        DO $$ BEGIN ASSERT 't_pkey'::regclass <> (TABLE noted); END $$; UPDATE noted SET id = 't_pkey'::regclass";
+    let directory = tempfile::tempdir().unwrap();
+    let node = upgraded(directory.path(), 6, script).await;
+    node.db().batch("TRUNCATE t; INSERT INTO t VALUES (1)").await.unwrap();
+    assert_eq!(node.db().query_one::<String>("SELECT id::regclass::text FROM noted", ()).await.unwrap(), "t_pkey");
+    node.shutdown().await.unwrap();
+}

@@ -18,7 +18,7 @@
 //!
 //! REINDEX builds a second index in the same way, which takes the place of the first in step 3.
 
-use super::build::{KEYS_PER_REQUEST, append_index_values, duplicate_key_error, first_id_after_renewal};
+use super::build::{KEYS_PER_REQUEST, append_index_values, duplicate_key_error};
 use super::bulk::{IndexEntryBatch, chunk_bytes};
 use super::separate_txn::{MovedComments, change_table, change_with_comments};
 use crate::Row;
@@ -72,7 +72,7 @@ pub async fn create_index(
     unfinished.finish(&index.name).await
 }
 
-/// REINDEX CONCURRENTLY: replaces the indexes one by one.
+/// REINDEX CONCURRENTLY: replaces the indexes one by one. As in PostgreSQL, they get new OIDs.
 pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex)]) -> Result<()> {
     let (client, catalog) = (context.client, context.env.facts.catalog.clone());
     let mut changed: Option<Arc<Table>> = None;
@@ -97,7 +97,6 @@ pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex
             };
             let (guard, built) = build(context, &table, &second, ProgressCommand::ReindexConcurrently).await?;
             (new.id, new.ready, unfinished) = (built.id, true, Some(guard));
-            new.first_id = first_id_after_renewal(client, index);
         }
         let comments: Vec<_> = catalog.comments_on(index.oid()).map(|(part, text)| (part, text.to_owned())).collect();
         let moved = MovedComments { from: index.oid(), to: new.oid(), comments: &comments };
