@@ -33,7 +33,11 @@ fn main() -> std::io::Result<ExitCode> {
             trials.push(trial(name, path, template.clone(), update));
         } else {
             let beside_postgres = trial(format!("{name} beside PostgreSQL"), path.clone(), template.clone(), update);
-            trials.extend([trial(name, path, None, update), beside_postgres.with_ignored_flag(true)]);
+            let is_slow = std::fs::read_to_string(&path)?.lines().any(|line| line.starts_with("-- Slow: "));
+            trials.extend([
+                trial(name, path, None, update).with_ignored_flag(is_slow),
+                beside_postgres.with_ignored_flag(true),
+            ]);
         }
     }
     trials.indirect_sort_by(|a, b| a.name().cmp(b.name()));

@@ -1,4 +1,5 @@
 -- Each object that the catalogs list is known to each function that takes a name or an OID of its kind.
+-- Slow: the system has thousands of functions and columns.
 
 CREATE SCHEMA "Odd one"; CREATE TYPE mood AS ENUM ('calm'); CREATE TYPE "Odd one".pair AS (a int, "B" text); CREATE DOMAIN positive AS int CHECK (VALUE > 0);
 CREATE TABLE "Odd one"."T" (id serial PRIMARY KEY, gone int, "Full name" text); ALTER TABLE "Odd one"."T" DROP gone;
@@ -142,8 +143,7 @@ SELECT * FROM (SELECT *, failures(kind, condition) FROM probe) p WHERE failures 
 ----
 CREATE FUNCTION
 kind | condition | failures
-type | id::regtype::text::regtype = id | type "citext" does not exist
-SELECT 1
+SELECT 0
 
 -- Quorate only: PostgreSQL has more such functions. A new one needs a condition above.
 SELECT DISTINCT proname FROM pg_proc WHERE pronamespace = 'pg_catalog'::regnamespace AND proname !~ '^regclass'

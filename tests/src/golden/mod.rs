@@ -11,6 +11,8 @@
 //! ```
 //! The data of a COPY follow the statement after a line `<<`. A block that ends in `\gset` keeps its first value as `:id`.
 //!
+//! A script with a line `-- Slow: reason` runs only with `--ignored`.
+//!
 //! Each script gets a new node and a new server of PostgreSQL. [`Reply::comparable`] says which parts of their answers must agree.
 //! A comment above a block marks an intended difference:
 //!

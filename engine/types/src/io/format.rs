@@ -96,7 +96,12 @@ fn write_object_name(oid: u32, ty: &Type, ctx: &TypeContext, out: &mut String) {
         Type::Oid | Type::Xid => return write_integer(i64::from(oid), out),
         _ if oid == 0 => return out.push('-'),
         Type::Regtype => match Type::from_oid(oid, -1) {
-            Some(ty) => return out.push_str(&ty.sql_name()),
+            Some(ty) => {
+                // The type of an extension may need its schema.
+                let names = ty.extension().and(ctx.names.as_ref());
+                let name = names.and_then(|names| names.name_of(ObjectKind::Type, oid));
+                return out.push_str(&name.unwrap_or_else(|| ty.sql_name()));
+            }
             None => ObjectKind::Type,
         },
         Type::Regclass => ObjectKind::Relation,
