@@ -109,8 +109,21 @@ ALTER TABLE
 CREATE POLICY
 CREATE FUNCTION
 CREATE FUNCTION
-ERROR 42704: type "nchar" does not exist
-POSITION: 557
+CREATE TRIGGER
+CREATE PROCEDURE
+NOTICE: fired for xy
+CALL
+CALL
+CREATE ROLE
+GRANT
+SET
+word
+a
+b
+xy
+y
+SELECT 4
+RESET
 
 -- Quorate only: PARTITIONS is its own clause.
 CREATE TABLE spread (id int PRIMARY KEY, doubled int GENERATED ALWAYS AS (id * 2) VIRTUAL) PARTITION BY HASH (id) PARTITIONS 2;
@@ -121,3 +134,11 @@ INSERT 0 1
 id | doubled
 21 | 42
 SELECT 1
+
+CREATE FUNCTION has_ranks() RETURNS bool RETURN EXISTS (TABLE ONLY ranked); ALTER TABLE ranked RENAME word TO label;
+DO $$ DECLARE short NATIONAL CHARACTER VARYING (2) := 'ab'; BEGIN RAISE NOTICE '% % %', has_ranks(), pg_typeof(short), 'ab'::NCHAR; END $$
+----
+CREATE FUNCTION
+ALTER TABLE
+NOTICE: t character varying a
+DO

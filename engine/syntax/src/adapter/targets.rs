@@ -23,6 +23,10 @@ pub(crate) fn rewrite_subscripted_targets(tokens: &mut Vec<TokenWithSpan>) {
     let (assigned, listed) = find_subscripted_targets(&token, places.len());
     for steps in listed.into_iter().filter(|steps| (1..=MAX_PACKED_TOKENS).contains(&steps.len())) {
         let own = &places[steps];
+        // A mark has no text that could be read again. The statement is refused instead.
+        if own.iter().any(|place| matches!(&tokens[*place].token, Token::Word(word) if word.value.starts_with('\0'))) {
+            continue;
+        }
         // Each token stays at its distance from the first, so that `parse_indirection` gives it its own span again.
         let (span, mut text) = (tokens[own[0]].span.union(&tokens[own[own.len() - 1]].span), String::new());
         for token in own.iter().map(|place| &tokens[*place]) {

@@ -145,17 +145,29 @@ pub(crate) fn parse_with_sqlparser_rule<T>(
         rewrite_unsupported_forms(&mut tokens);
         parse_tokens_with_rule(places, &tokens, |cursor| cursor.parse(&rule))
     };
-    read(tokenize_at(part, base)?).or_else(|error| {
-        if !error::is_unexpected_token_error(&error) {
-            return Err(error);
-        }
-        let select = TokenWithSpan::wrap(Token::make_keyword("SELECT"));
-        match grammar::recognize(&[vec![select], tokenize_at(part, base)?].concat())? {
-            Some(ValidPostgresStatement::Tokens { tokens, has_tail: _ }) => read(tokens.into_iter().skip(1).collect()),
-            Some(ValidPostgresStatement::Newer(refusal, _)) => Err(refusal),
-            _ => Err(error),
-        }
+    read(tokenize_at(part, base)?).or_else(|error| read(tokens_for_second_attempt("SELECT", (part, base), error)?))
+}
+
+/// Parses the text of a type with one of our own rules, and again after a syntax error if PostgreSQL accepts it in a cast.
+pub(crate) fn parse_type_text<T>(text: &str, rule: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<T> {
+    parse_text_with_rule(text, rule).or_else(|error| {
+        let tokens = tokens_for_second_attempt("SELECT NULL::", (text, 0), error)?;
+        parse_tokens_with_rule(SourceText::new(text), &tokens, rule)
     })
+}
+
+/// The tokens of a part of a statement as the grammar rewrites them behind `head`; the first attempt's `error` if they are not valid there.
+fn tokens_for_second_attempt(head: &str, (part, base): (&str, usize), error: Error) -> Result<Vec<TokenWithSpan>> {
+    if !error::is_unexpected_token_error(&error) {
+        return Err(error);
+    }
+    let head = tokenize(head)?;
+    let skipped = head.iter().filter(|token| error::is_significant(token)).count();
+    match grammar::recognize(&[head, tokenize_at(part, base)?].concat())? {
+        Some(ValidPostgresStatement::Tokens { tokens, has_tail: _ }) => Ok(tokens.into_iter().skip(skipped).collect()),
+        Some(ValidPostgresStatement::Newer(refusal, _)) => Err(refusal),
+        _ => Err(error),
+    }
 }
 
 /// Parses a whole text with one of our own rules.

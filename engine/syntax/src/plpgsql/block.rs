@@ -6,7 +6,7 @@ use super::code::{
 };
 use super::reader::{BodyParser, OpenConstruct, syntax_error, tokenize_body};
 use crate::TypeClause;
-use crate::front::parse_text_with_rule;
+use crate::front::parse_type_text;
 use crate::statement::ddl::routine;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, interrupt, stack};
@@ -198,7 +198,7 @@ impl BodyParser<'_> {
         Ok(match self.take_text_until(ends)? {
             "" => return Err(self.error_at_next_token("missing data type declaration")),
             text if text.eq_ignore_ascii_case("record") => VariableType::Record,
-            text => VariableType::Written(Box::<TypeClause>::new(parse_text_with_rule(text, routine::type_clause)?)),
+            text => VariableType::Written(Box::<TypeClause>::new(parse_type_text(text, routine::type_clause)?)),
         })
     }
 

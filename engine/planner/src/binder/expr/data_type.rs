@@ -75,6 +75,10 @@ impl Binder<'_> {
         let found = found.map(|ty| self.written_type(ty, parts.len() > 1, scope::name_span(name)));
         match found.map_or_else(|| self.find_catalog_type(name), |ty| Ok(Some(ty)))? {
             Some(ty) => ty.with_modifiers(&numbers),
+            // sqlparser does not know this keyword, and reads it as a name.
+            None if name.to_string().eq_ignore_ascii_case("nchar") => {
+                Type::BPCHAR.with_modifiers(if numbers.is_empty() { &[1] } else { numbers.as_slice() })
+            }
             None if UNSUPPORTED_TYPE_NAMES.split(' ').any(|lacking| lacking == bare.trim_start_matches('_')) => {
                 Err(self.locate_error(
                     Error::unsupported(format!("type {bare} is not supported"), SUPPORTED_TYPES_HINT),

@@ -217,6 +217,9 @@ impl<'a> Binder<'a> {
 fn sorted_name_edits(text: &str, spelled: Vec<(Span, String)>) -> Vec<(Range<usize>, String)> {
     let edit = |(span, spelled): (Span, String)| {
         let Range { start, end } = byte_range_of(span).filter(|bytes| text.get(bytes.clone()).is_some())?;
+        // The parser's second attempt reads TABLE as `SELECT * FROM`, whose star then has the span of that word.
+        let is_table = text[start..end].eq_ignore_ascii_case("table");
+        let spelled = if is_table { format!("SELECT {spelled} FROM") } else { spelled };
         // `SELECT*FROM t` has no spaces to keep the words apart.
         let touches = |byte: Option<&u8>| if byte.is_some_and(u8::is_ascii_alphanumeric) { " " } else { "" };
         let bytes = text.as_bytes();

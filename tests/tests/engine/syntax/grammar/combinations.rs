@@ -62,7 +62,9 @@ fn each_form_is_read_in_a_long_statement() {
     ];
     let long = |(head, item, tail): (&'static str, &'static str, &'static str)| {
         let kind = KINDS.into_iter().find(|kind| item.contains(kind)).unwrap();
-        (0..sections[kind].len()).map(move |at| [head, &fill(sections, item, at, 0).repeat(1_000), tail].concat())
+        let items = (0..sections[kind].len()).map(move |at| fill(sections, item, at, 0));
+        // Each ROWS FROM counts for hundreds of joins in the limit on the depth of a statement.
+        items.map(move |item| [head, &item.repeat(if item.contains("ROWS FROM") { 40 } else { 1_000 }), tail].concat())
     };
     assert_read(hosts.into_iter().flat_map(long));
     let list = ", 1".repeat(150_000);

@@ -29,6 +29,10 @@ fn valid_statements_that_cannot_be_read_are_not_supported() {
         "0A000 CREATE TRANSFORM is not supported"
     );
     assert_eq!(outcome("SELECT xmlelement(name a)"), "0A000 the syntax at or near \"a\" is not supported");
+    assert_eq!(
+        outcome("INSERT INTO t (a[(SELECT 1 FROM u FOR KEY SHARE)]) VALUES (1)"),
+        "0A000 the syntax at or near \"[\" is not supported"
+    );
 }
 
 /// Each seed gives a statement for every node of the grammar. `GRAMMAR_SEEDS=100..200` runs other seeds.
