@@ -5,7 +5,8 @@
 
 The calls are made from PostgreSQL's signatures, once with all arguments varying and once with all but one constant. Volatile functions
 are left out. functions.toml has the arguments, further calls with operators and casts, and the functions that applications commonly
-call on each row. Such a call fails the run if it takes over three times PostgreSQL's time, unless the file gives the reason.
+call on each row. Such a call fails the run if it takes over three times PostgreSQL's time, unless the file gives it
+a higher limit, with the reason.
 --only takes the calls that contain one of the words.
 
 A call's time is that of `SELECT count(call)` less that of counting its columns, in the server's process. Differences of a few
@@ -36,6 +37,8 @@ options = parse_flags(__doc__, only="", rows=20_000)
 CONFIG = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())
 # The expression in `i` of each column. A column that is named like a type is the usual argument of that type.
 COLUMNS: dict[str, str] = CONFIG["columns"]
+# The higher limit and its reason, by the text of a call.
+EXCEPTIONS: dict[str, tuple[float, str]] = {text: (limit, it["reason"]) for it in CONFIG["over"] for text, limit in it["limits"].items()}
 
 
 @dataclass(frozen=True)
@@ -44,6 +47,9 @@ class Call:
 
     text: str
     is_common: bool
+
+    def limit(self) -> float:
+        return EXCEPTIONS[self.text][0] if self.text in EXCEPTIONS else MAX_RATIO
 
     def columns(self) -> tuple[str, ...]:
         return tuple(sorted(set(re.findall(r"\$(\w+)", self.text)) & set(COLUMNS))) or ("int4",)
@@ -104,7 +110,7 @@ def signature_calls(volatile: set[str]) -> Iterator[Call]:
         types = [word.strip('?."').replace("[]", "_array") for word in arguments.split(", ") if word]
         # The first line that fits the signature names its arguments. `_` stands for the usual one.
         signature = f"{name}({','.join(types)})"
-        given = next((names.split() for form, names in CONFIG["arguments"].items() if re.match(form, signature)), [])
+        given: list[str] = next((names.split() for form, names in CONFIG["arguments"].items() if re.match(form, signature)), [])
         columns = [usual if column == "_" else column for usual, column in zip(types, given + ["_"] * len(types), strict=False)]
         subject = next((at for at, column in enumerate(columns) if column == types[at]), 0)
         varying = [f"${column}" for column in columns]
@@ -117,8 +123,8 @@ def all_calls(postgres: Connection) -> list[Call]:
     volatile = {name or "" for (name,) in postgres.query("SELECT proname FROM pg_proc WHERE provolatile = 'v'")}
     written = [Call(line, True) for line in CONFIG["calls"].splitlines() if line]
     calls = {call.text: call for call in [*signature_calls(volatile), *written]}
-    unknown = set(CONFIG["reasons"]) - set(calls)
-    require(not unknown, f"there are reasons for calls that are not made: {unknown}")
+    unknown = set(EXCEPTIONS) - set(calls)
+    require(not unknown, f"there are limits for calls that are not made: {unknown}")
     return [call for call in calls.values() if any(word in call.text for word in options.only.split(","))]
 
 
@@ -150,21 +156,21 @@ def compare(call: Call, peer: Side, quorate: Side) -> Cost:
     is_slow = max(cost.peer, cost.quorate) * options.rows > MAX_TURN_SECONDS
     for turns in TURNS:
         cost = measure(options.rows // 20 if is_slow else options.rows, turns)
-        if not call.is_common or cost.ratio() < MAX_RATIO * 0.8:
+        if not call.is_common or cost.ratio() < call.limit() * 0.8:
             break
     return cost
 
 
 def report(costs: dict[Call, Cost], refused: dict[Call, str]) -> None:
-    """Prints the table, and fails if a common call is refused, or is over the limit without a reason."""
+    """Prints the table, and fails if a common call is refused, or is over its limit."""
     faults = [f"{call.text}: {error}" for call, error in refused.items() if call.is_common]
     tell(f"{'ratio':>7} {'Quorate':>9} {'peer':>9}  in ns for a row; * marks common calls")
     for call, cost in sorted(costs.items(), key=lambda item: -item[1].ratio()):
-        reason = CONFIG["reasons"].get(call.text, "")
+        _, reason = EXCEPTIONS.get(call.text, (0, ""))
         emit(call.text, ratio=cost.ratio(), unit="seconds", peer=cost.peer, quorate=cost.quorate, common=call.is_common, reason=reason)
         figures = f"{cost.ratio():7.1f} {cost.quorate * 1e9:9.0f} {cost.peer * 1e9:9.0f}"
         tell(f"{figures} {'*' if call.is_common else ' '} {call.text}  {reason}".rstrip())
-        if call.is_common and cost.ratio() > MAX_RATIO and not reason:
+        if call.is_common and cost.ratio() > call.limit():
             faults.append(f"{call.text}: {cost.ratio():.1f} times PostgreSQL's time")
     # These are not in Quorate, or need the name of an object of their own kind.
     names = {call.text.split("(")[0] for call in refused} - {call.text.split("(")[0] for call in costs}

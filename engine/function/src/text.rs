@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 /// A text is cut by bytes if it begins with ASCII. A longer beginning is counted piece by piece.
 const MAX_ASCII_PROBE_BYTES: usize = 1 << 10;
+/// In a text up to this length, trying each position is faster than preparing a search.
+const MAX_PLAIN_SEARCH_BYTES: usize = 64;
 /// A longer list of characters is made into a set.
 const MAX_SEARCHED_SET_BYTES: usize = 8;
 
@@ -30,7 +32,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Ok(text_value(split_at(split_at(c.text(0), skip).1, take).0))
     }),
     builtin("strpos(text, text) -> int4; position(text, text) -> int4", Immutable, |c| {
-        Ok(Value::Int4(c.text(0).find(c.text(1)).map_or(0, |at| c.text(0)[..at].chars().count() as i32 + 1)))
+        Ok(Value::Int4(find(c.text(0), c.text(1)).map_or(0, |at| c.text(0)[..at].chars().count() as i32 + 1)))
     }),
     builtin("replace(text, text, text) -> text", Immutable, replace),
     builtin("translate(text, text, text) -> text", Immutable, translate),
@@ -119,6 +121,26 @@ fn initcap(call: &Call<'_>) -> Result<Value> {
     })
 }
 
+/// The first byte at which `part` stands in `text`.
+fn find(text: &str, part: &str) -> Option<usize> {
+    let Some(first) = part.as_bytes().first().filter(|_| text.len() <= MAX_PLAIN_SEARCH_BYTES) else {
+        return text.find(part);
+    };
+    let text = text.as_bytes();
+    (0..text.len()).find(|at| text[*at] == *first && text[*at..].starts_with(part.as_bytes()))
+}
+
+/// The parts between delimiters. An empty delimiter stands nowhere.
+fn fields<'t>(text: &'t str, delimiter: &'t str) -> impl Iterator<Item = &'t str> {
+    let mut rest = Some(text);
+    std::iter::from_fn(move || {
+        let text = rest?;
+        let end = if delimiter.is_empty() { None } else { find(text, delimiter) };
+        rest = end.map(|end| &text[end + delimiter.len()..]);
+        Some(&text[..end.unwrap_or(text.len())])
+    })
+}
+
 /// Splits a text after `count` characters.
 fn split_at(text: &str, count: usize) -> (&str, &str) {
     let head = &text.as_bytes()[..count.min(text.len())];
@@ -203,7 +225,7 @@ fn replace(call: &Call<'_>) -> Result<Value> {
         return Ok(call.arg(0).clone());
     }
     let mut out = TextBuilder::default();
-    for (at, part) in call.text(0).split(call.text(1)).enumerate() {
+    for (at, part) in fields(call.text(0), call.text(1)).enumerate() {
         if at > 0 {
             out.push(call.text(2))?;
         }
@@ -249,8 +271,7 @@ fn split_part(call: &Call<'_>) -> Result<Value> {
     if place == 0 {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "field position must not be zero"));
     }
-    let most = if delimiter.is_empty() { 1 } else { usize::MAX };
-    let fields = || text.splitn(most, delimiter).take_while(|_| !interrupt::should_stop(2));
+    let fields = || fields(text, delimiter).take_while(|_| !interrupt::should_stop(2));
     interrupt::run_abortable(|| {
         let place = if place > 0 { place - 1 } else { fields().count() as i64 + place };
         text_value(usize::try_from(place).ok().and_then(|place| fields().nth(place)).unwrap_or_default())
@@ -279,8 +300,7 @@ fn split(call: &Call<'_>) -> Result<Value> {
     let value = |part: &str| Ok(Value::from(Some(part).filter(|part| Some(*part) != call.arg(2).as_str())));
     let parts = match call.arg(1).as_str() {
         _ if text.is_empty() => ListBuilder::default(),
-        Some("") => ListBuilder::collect([value(text)])?,
-        Some(separator) => ListBuilder::collect(text.split(separator).map(value))?,
+        Some(separator) => ListBuilder::collect(fields(text, separator).map(value))?,
         None => {
             // The size is known, so a result that cannot fit is refused before it is begun.
             drop(ValueBudget::of(text.chars().count() * size_of::<Value>())?);

@@ -354,6 +354,14 @@ count | max | count | sum
 2998 | 31 23:59 | 2999 | 45762000
 SELECT 1
 
+SELECT count(label || ':' || label), max(length(repeat('x', n) || label)), count(*) FILTER (WHERE label NOT LIKE 'r!ow 1_' ESCAPE '!'),
+    count((ARRAY[label, NULL])[n % 3]), sum(length(replace(label || 'ää', 'ä', '') || split_part(label, 'w ', -1)))
+FROM batched
+----
+count | max | count | count | sum
+2999 | 3008 | 2989 | 999 | 33780
+SELECT 1
+
 SELECT sqrt(3 - n) FROM batched LIMIT 3
 ----
 sqrt

@@ -278,12 +278,6 @@ ERROR 0A000: function pg_input_is_valid is not supported
 POSITION: 8
 HINT: The page "Functions" of the manual lists the functions that exist.
 
-SELECT uuid_extract_version(gen_random_uuid())
-----
-ERROR 0A000: function uuid_extract_version is not supported
-POSITION: 8
-HINT: The page "Functions" of the manual lists the functions that exist.
-
 SELECT jsonb_strip_nulls('[null]', true)
 ----
 ERROR 0A000: function jsonb_strip_nulls(unknown, boolean) is not supported

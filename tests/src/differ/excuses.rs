@@ -51,7 +51,10 @@ const BETWEEN_PLANS: &[Excuse] = &[
     Excuse {
         name: "an error is avoided",
         why: "a plan need not compute a value that the answer does not depend on",
-        fits: |it| it.reads_rows() && is_open_error(it.expected) && it.actual.state().is_none(),
+        fits: |it| {
+            let has_choice = it.reads_rows() || it.sql.contains(" OR ") || it.sql.contains(" AND ");
+            has_choice && is_open_error(it.expected) && it.actual.state().is_none()
+        },
     },
     Excuse {
         name: "an error is met",

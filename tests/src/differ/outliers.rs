@@ -60,7 +60,9 @@ impl OutlierReport {
             if read.is_outlier() {
                 let (sql, RowsRead { postgres, quorate }) = sides.shrink(tree, read).await;
                 let head = format!("-- seed {seed}, statement {number}: {quorate} rows read, {postgres} by PostgreSQL");
-                let mut lines = definitions(&scene, "CREATE");
+                let mut used = scene.clone();
+                used.tables.retain(|table| sql.contains(&format!(" {} AS ", table.name)));
+                let mut lines = definitions(&used, "CREATE");
                 lines.push(sql);
                 self.scripts.push(format!("{head}\n{};\n", lines.join(";\n")));
             }

@@ -2,7 +2,7 @@
 
 use super::query::{Column, QueryGenerator, Scope, named, pick_column};
 use super::scene::Table;
-use super::tree::{StatementTree, SubtreeClass};
+use super::tree::{RenderVariant, StatementTree, SubtreeClass};
 use super::types::{constant, known, of_class, pick};
 use rand::RngExt;
 
@@ -123,7 +123,7 @@ impl QueryGenerator<'_> {
     fn on(&mut self, kind: &str, left: &[Column], right: &[Column], scope: &Scope) -> StatementTree {
         let is_full = kind == "FULL JOIN";
         let equality = if is_full || self.chance(75) { self.equality(left, right) } else { None };
-        let Some(equality) = equality else { return self.value("bool", scope) };
+        let Some(equality) = equality else { return self.join_condition(is_full, [left, right], scope) };
         let mut alternatives = vec![equality];
         if !is_full && self.chance(20) {
             alternatives.extend(self.equality(left, right));
@@ -131,9 +131,20 @@ impl QueryGenerator<'_> {
         let mut parts =
             vec![StatementTree::words("("), StatementTree::List(alternatives, " OR "), StatementTree::words(")")];
         if self.chance(35) {
-            parts.push(StatementTree::clause(" AND ", self.value("bool", scope)));
+            parts.push(StatementTree::clause(" AND ", self.join_condition(is_full, [left, right], scope)));
         }
         StatementTree::Of(SubtreeClass::Value("bool"), Box::new(StatementTree::All(parts)))
+    }
+
+    /// Any condition. In a FULL JOIN, one with a subquery reads one side only: Quorate refuses both, unless its plan
+    /// happens to drop the join.
+    fn join_condition(&mut self, is_full: bool, sides: [&[Column]; 2], scope: &Scope) -> StatementTree {
+        let condition = self.value("bool", scope);
+        if !is_full || !condition.text(RenderVariant::Written).sql.contains("SELECT") {
+            return condition;
+        }
+        let columns = pick(self.rng, &sides).to_vec();
+        self.value("bool", &Scope { columns, ..scope.clone() })
     }
 
     /// An equality between a column of each side.

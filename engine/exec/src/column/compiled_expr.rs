@@ -10,6 +10,7 @@ use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::FragmentCompiler;
 use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
+use quorate_types::like::{LikePattern, escape_char};
 use quorate_types::{Type, Value, interrupt};
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -155,7 +156,22 @@ fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
     if expr.any(&mut |part| matches!(part, Expr::Column { ty: Type::Jsonb, .. })) {
         return None;
     }
-    kernel_via_fragment_code(expr, env).or_else(|| long_in_list_kernel(expr, env))
+    kernel_via_fragment_code(expr, env)
+        .or_else(|| long_in_list_kernel(expr, env))
+        .or_else(|| escaped_like_kernel(expr, env))
+}
+
+/// The kernel for LIKE with a constant pattern and ESCAPE, which a fragment's code cannot express.
+fn escaped_like_kernel(expr: &Expr, env: &Env) -> Option<Kernel> {
+    let Expr::Like { input, pattern, escape: Some(escape), case_insensitive, negated } = expr else { return None };
+    let constant = |expr: &Expr| match expr {
+        Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Init { .. } => env.eval(expr, &[]).ok(),
+        _ => None,
+    };
+    let escape = escape_char(constant(escape)?.as_str()?).ok()?;
+    let pattern = LikePattern::new(constant(pattern)?.as_str()?, escape, *case_insensitive).ok()?;
+    let kernel = Kernel::Like(Box::new(kernel_via_fragment_code(input, env)?), pattern);
+    Some(if *negated { Kernel::Not(Box::new(kernel)) } else { kernel })
 }
 
 /// The kernel for an IN list with more constants than a fragment's code can hold. In a subquery it would sort them on

@@ -1,13 +1,16 @@
 //! Functions, casts and operators that have no kernel, over a batch at the gateway. They may need the session, as `to_char`
 //! does, so a leaseholder cannot run them.
 //!
-//! Each operation runs for all rows before the one above it, which saves the row evaluator's walk for each row. Only operations
-//! that always evaluate all their operands are taken, so the same values are computed. Like a kernel, this reports no error.
+//! Each operation runs for all rows before the one above it, which saves the row evaluator's walk for each row. Lazy ones,
+//! such as CASE, are not taken. Like a kernel, this reports no error.
 
 use super::batch::ColumnBatch;
 use super::kernel::Kernel;
+use super::texts::TextColumn;
 use super::vector::{ColumnVector, map_rows};
-use crate::eval::{Env, apply_operator, compare, spend_on_arguments, truth_to_value};
+use crate::eval::{
+    Env, apply_operator, as_array, compare, compare_with_elements, make_array, spend_on_arguments, truth_to_value,
+};
 use quorate_function::{BuiltinBody, Call};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::budget::{ValueBudget, charged_bytes};
@@ -28,7 +31,7 @@ pub(super) enum Operation {
     Apply(Vec<Operation>),
 }
 
-/// The operands of an expression that evaluates them all, has no effect and never waits.
+/// The operands of an expression that is not lazy, has no effect and never waits.
 fn eager_operands(expr: &Expr) -> Option<Vec<&Expr>> {
     match expr {
         Expr::Call { function, args, .. } => {
@@ -40,6 +43,11 @@ fn eager_operands(expr: &Expr) -> Option<Vec<&Expr>> {
         Expr::Binary { left, .. } if matches!(**left, Expr::Binary { op: Operator::JsonGet, .. }) => None,
         Expr::Binary { left, right, .. } => Some(vec![left, right]),
         Expr::Compare { left, right, .. } if !left.ty().is_row() => Some(vec![left, right]),
+        Expr::Array { elements, .. } => Some(elements.iter().collect()),
+        // The row evaluator looks a value up in a set of the elements of a constant array.
+        Expr::Quantified { left, array, .. } if matches!(**array, Expr::Column { .. }) => Some(vec![left, array]),
+        // For a NULL array the index is computed in vain. An error in it only makes the operation give up.
+        Expr::Subscript { array, indexes, .. } if let [index] = &indexes[..] => Some(vec![array, index]),
         _ => None,
     }
 }
@@ -96,16 +104,53 @@ impl Operation {
                 let from = input.ty();
                 map_within_budget(&inputs, count, budget, |input| cast(&input[0], from, to, *kind, types))
             }
+            Expr::Binary { op: Operator::Concat, .. } if let Some(texts) = concat_packed(&inputs, count) => {
+                Some(ColumnVector::Texts(texts))
+            }
             Expr::Binary { op, .. } => map_within_budget(&inputs, count, budget, |sides| {
                 apply_operator(*op, &sides[0], &sides[1], expr, types)
             }),
             Expr::Compare { op, .. } => map_within_budget(&inputs, count, budget, |sides| {
                 Ok(truth_to_value(compare(*op, &sides[0], &sides[1])))
             }),
+            Expr::Array { elements, ty } => {
+                map_within_budget(&inputs, count, budget, |values| make_array(elements, ty, values.to_vec()))
+            }
+            Expr::Quantified { op, all, .. } => map_within_budget(&inputs, count, budget, |sides| {
+                as_array(&sides[1]).map_or(Ok(Value::Null), |array| compare_with_elements(*op, &sides[0], array, *all))
+            }),
+            Expr::Subscript { .. } => map_within_budget(&inputs, count, budget, |sides| {
+                let element = as_array(&sides[0]).and_then(|array| array.get(&[sides[1].as_i64()?]));
+                Ok(element.cloned().unwrap_or_default())
+            }),
             _ => None,
         };
         values.map(Cow::Owned)
     }
+}
+
+/// `||` of short texts, without making values of them.
+fn concat_packed(sides: &[Cow<'_, ColumnVector>], count: usize) -> Option<TextColumn> {
+    fn text_at(side: &ColumnVector, row: usize) -> Option<&str> {
+        match side {
+            ColumnVector::Texts(texts) if !texts.is_padded() => Some(texts.trimmed(row)),
+            ColumnVector::Repeated(Value::Text(text), _) => Some(text),
+            _ => None,
+        }
+    }
+    let [left, right] = sides else { return None };
+    let mut joined = TextColumn::new(false);
+    for row in 0..count {
+        let parts = [text_at(left, row)?, text_at(right, row)?];
+        let is_pushed = match left.is_null(row) || right.is_null(row) {
+            true => joined.try_push(&Value::Null),
+            false => joined.try_push_joined(parts[0], parts[1]),
+        };
+        if !is_pushed {
+            return None;
+        }
+    }
+    Some(joined)
 }
 
 fn map_within_budget(

@@ -92,8 +92,9 @@ impl TextColumn {
         own.len() == other.len() && own.first() == other.first() && (own.len() <= 1 || own == other)
     }
 
+    /// The string without its padding.
     #[inline]
-    fn trimmed(&self, row: usize) -> &str {
+    pub fn trimmed(&self, row: usize) -> &str {
         &self.text[self.bounds[row]..self.bounds[row + 1]]
     }
 
@@ -141,6 +142,23 @@ impl TextColumn {
         if fits {
             self.text.push_str(string);
             self.end_string(self.text.len(), blanks as u16);
+        }
+        fits
+    }
+
+    /// Appends two strings as one value of type `text`; `false` if that cannot be packed.
+    pub fn try_push_joined(&mut self, left: &str, right: &str) -> bool {
+        let start = self.text.len();
+        if left.len() + right.len() > MAX_PACKED_STRING_BYTES {
+            return false;
+        }
+        self.text.push_str(left);
+        self.text.push_str(right);
+        let fits = is_packable(&self.text.as_bytes()[start..], 0);
+        if fits {
+            self.end_string(self.text.len(), 0);
+        } else {
+            self.text.truncate(start);
         }
         fits
     }

@@ -164,7 +164,7 @@ impl Env {
             }
             Expr::Case { branches, otherwise, .. } => self.case(branches, otherwise.as_deref(), row),
             Expr::Coalesce { args, .. } => self.coalesce(args, row),
-            Expr::Array { elements, ty } => self.array(elements, ty, row),
+            Expr::Array { elements, ty } => make_array(elements, ty, self.eval_all(elements, row)?),
             Expr::Row { fields, .. } => Ok(Value::Record(self.eval_all(fields, row)?.into())),
             Expr::Routine { call, args, .. } => self.facts.upcalls.call_detached(self, call, args, row),
             Expr::Call { function, args, ty } => call::call_built_in(self, function, args, ty, row),
@@ -316,8 +316,7 @@ impl Env {
                 return Ok(truth_to_value(members.contains(std::slice::from_ref(&*left)).map(|found| found != all)));
             }
         }
-        interrupt::spend(array.values().len())?;
-        Ok(fold_any_or_all(array.values().iter().map(|value| compare(op, &left, value)), all))
+        compare_with_elements(op, &left, array, all)
     }
 
     fn case(&self, branches: &[(Expr, Expr)], otherwise: Option<&Expr>, row: &[Value]) -> Result<Value> {
@@ -337,19 +336,6 @@ impl Env {
             }
         }
         Ok(Value::Null)
-    }
-
-    fn array(&self, elements: &[Expr], ty: &quorate_types::Type, row: &[Value]) -> Result<Value> {
-        let values = self.eval_all(elements, row)?;
-        let element = ty.element().cloned().unwrap_or(quorate_types::Type::Unknown);
-        let array = if element.element().is_none()
-            && elements.first().is_some_and(|element| element.ty().element().is_some())
-        {
-            Array::from_rows(element, &values)?
-        } else {
-            Array::new(element, values)
-        };
-        Ok(Value::Array(Arc::new(array)))
     }
 
     fn subscript(&self, array: &Expr, indexes: &[Expr], row: &[Value]) -> Result<Value> {
@@ -390,6 +376,20 @@ impl Env {
         let matched = quorate_types::like::like(text, pattern, escape, case_insensitive)?;
         Ok(Value::Bool(matched != negated))
     }
+}
+
+/// `left op ANY (array)`, or ALL.
+pub(crate) fn compare_with_elements(op: CompareOp, left: &Value, array: &Array, all: bool) -> Result<Value> {
+    interrupt::spend(array.values().len())?;
+    Ok(fold_any_or_all(array.values().iter().map(|value| compare(op, left, value)), all))
+}
+
+/// `ARRAY[...]` of the `values` that its `elements` have.
+pub(crate) fn make_array(elements: &[Expr], ty: &quorate_types::Type, values: Vec<Value>) -> Result<Value> {
+    let element = ty.element().cloned().unwrap_or(quorate_types::Type::Unknown);
+    let has_rows = element.element().is_none() && elements.first().is_some_and(|first| first.ty().element().is_some());
+    let array = if has_rows { Array::from_rows(element, &values)? } else { Array::new(element, values) };
+    Ok(Value::Array(Arc::new(array)))
 }
 
 /// The row expression and the field's position, if `expr` reads a field.
