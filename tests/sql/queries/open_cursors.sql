@@ -248,6 +248,11 @@ ROLLBACK
 ERROR 55006: cannot CREATE INDEX "price_a" because it is being used by active queries in this session
 HINT: Close the cursor or the portal first.
 
+ROLLBACK TO s; ALTER TABLE price DISABLE TRIGGER USER
+----
+ROLLBACK
+ALTER TABLE
+
 ROLLBACK TO s; CREATE TABLE price_c PARTITION OF price FOR VALUES IN ('c'); ALTER TABLE price DETACH PARTITION price_a; FETCH c; ROLLBACK
 ----
 ROLLBACK

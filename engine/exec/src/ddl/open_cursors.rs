@@ -48,28 +48,35 @@ impl TablesInUse {
 
 /// The tables that a statement changes together with their partitions, if it needs them for itself.
 fn named_tables(ddl: &Ddl) -> Vec<&Arc<Table>> {
-    let is_harmless = |action: &AlterAction| {
-        matches!(
-            action,
-            AlterAction::Reindex(_) | AlterAction::RenameColumn { .. } | AlterAction::RenameConstraint { .. }
-        )
-    };
-    let changes = |table: &Table, actions: &[AlterAction]| {
-        let spares_rows = |it: &AlterAction| table.partitioning.is_some() && it.leaves_partitions_unchanged();
-        !actions.iter().all(|action| is_harmless(action) || spares_rows(action))
-    };
+    let changes =
+        |table: &Table, actions: &[AlterAction]| actions.iter().any(|action| needs_rows_unread(table, action));
     match ddl {
         Ddl::AlterTable { table, actions } if changes(table, actions) => vec![table],
         Ddl::CreateIndex { table, .. } | Ddl::Refresh { table, .. } => vec![table],
         Ddl::Truncate { tables, .. } => tables.iter().collect(),
         Ddl::Partition(change) => match &**change {
-            PartitionDdl::Alter { steps, only: false } => {
-                steps.iter().filter(|(table, actions)| changes(table, actions)).map(|(table, _)| table).collect()
-            }
+            PartitionDdl::Alter { steps, only: false } => match steps.first() {
+                Some((table, actions)) if changes(table, actions) => vec![table],
+                _ => Vec::new(),
+            },
             PartitionDdl::Index { table, only: false, .. } => vec![table],
             _ => Vec::new(),
         },
         _ => Vec::new(),
+    }
+}
+
+/// Whether PostgreSQL refuses an action while the rows of the table are being read. Those of a partitioned table are in its partitions.
+fn needs_rows_unread(table: &Table, action: &AlterAction) -> bool {
+    use AlterAction as A;
+    match action {
+        A::Reindex(_) | A::RenameColumn { .. } | A::RenameConstraint { .. } | A::SetOptions { index: Some(_), .. } => {
+            false
+        }
+        _ if table.partitioning.is_none() => true,
+        A::Keys(_) | A::AddUnique(_) | A::Validate { .. } => false,
+        A::AddIdentity { .. } | A::SetIdentity { .. } | A::DropIdentity { .. } => false,
+        _ => !action.leaves_partitions_unchanged(),
     }
 }
 
