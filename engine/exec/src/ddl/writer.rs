@@ -47,7 +47,8 @@ pub struct CatalogWriter<'w, 'a> {
     /// See [`super::backfill::closing::only_validates`].
     pub only_validates: bool,
     pub(super) edits: super::record::RecordedCatalogEdits,
-    /// The sequences of the serial columns that this statement has added, each as far as it has numbered the existing rows.
+    /// The sequences of the serial columns that this statement has added, each as far as it has numbered the existing
+    /// rows.
     pub(super) serial_states: BTreeMap<SequenceId, SequenceState>,
     changed: bool,
     /// The descriptors that this statement has locked and written.

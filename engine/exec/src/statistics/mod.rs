@@ -74,7 +74,8 @@ struct TableStatisticsEntry {
     is_wanted: bool,
     /// The primary index under which the table has been found too small to be analyzed.
     probed: Option<IndexId>,
-    /// All changes through this node. The counts never start anew, so that analyses which overlap can each say what they have seen.
+    /// All changes through this node. The counts never start anew, so that analyses which overlap can each say what
+    /// they have seen.
     written: RowChangeCounts,
     /// The part of `written` that the statistics include.
     analyzed: RowChangeCounts,

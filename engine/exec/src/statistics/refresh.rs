@@ -114,8 +114,8 @@ impl StatisticsRefresher {
         self.delete_dropped_table_stats(client, catalogs).await
     }
 
-    /// Whether a table with recent statistics has gone on changing since they lacked only `unanalyzed`, so that new ones would be outdated at once.
-    /// Only this node's plans know of its growth, so that is bounded.
+    /// Whether a table with recent statistics has gone on changing since they lacked only `unanalyzed`, so that new
+    /// ones would be outdated at once. Only this node's plans know of its growth, so that is bounded.
     fn can_postpone_analysis(&self, catalog: &CatalogView, table: &Arc<Table>, unanalyzed: RowChangeCounts) -> bool {
         // The changes of a partition reach the tables above it only with its next analysis.
         let partitions = if table.partitioning.is_some() { catalog.leaves_of(table) } else { Vec::new() };

@@ -180,8 +180,8 @@ impl CatalogView {
         edges
     }
 
-    /// The views that need the primary key of a table. Before cluster version 7 a rewrite changed the OID of its index, so they state no
-    /// edge to it.
+    /// The views that need the primary key of a table. Before cluster version 7 a rewrite changed the OID of its index,
+    /// so they state no edge to it.
     fn views_needing_key(&self, table: &Table) -> std::collections::BTreeSet<u32> {
         let users = self.users_of(ObjectAddress::whole(table.id.0)).filter_map(|edge| self.get::<Table>(edge.user.id));
         let by_key =

@@ -1,6 +1,8 @@
-//! The relations and columns that `pg_class` and `pg_attribute` list, for the functions that take a name or an OID from there.
+//! The relations and columns that `pg_class` and `pg_attribute` list, for the functions that take a name or an OID from
+//! there.
 //!
-//! These are more than a statement can name: an index and a sequence have columns too, and a composite type has a row in `pg_class`.
+//! These are more than a statement can name: an index and a sequence have columns too, and a composite type has a row
+//! in `pg_class`.
 //!
 //! Invariant: a function finds a relation or a column only through this file, so it knows all that the two tables list.
 

@@ -66,7 +66,8 @@ pub fn object_sql_name(catalog: &CatalogView, path: Option<&SearchPath>, kind: O
     Some(format!("{}.{name}", quote_ident(catalog.schema_name(relation.schema())?)))
 }
 
-/// The schema and a dot, for a function or operator of the system or of an extension that the search path does not find.
+/// The schema and a dot, for a function or operator of the system or of an extension that the search path does not
+/// find.
 pub fn built_in_qualifier(catalog: &CatalogView, path: &SearchPath, oid: u32) -> String {
     if let Some(extension) = system::extension_of_member(oid) {
         return catalog.extension_qualifier(path, extension);

@@ -148,7 +148,8 @@ pub(crate) fn parse_with_sqlparser_rule<T>(
     read(tokenize_at(part, base)?).or_else(|error| read(tokens_for_second_attempt("SELECT", (part, base), error)?))
 }
 
-/// Parses the text of a type with one of our own rules, and again after a syntax error if PostgreSQL accepts it in a cast.
+/// Parses the text of a type with one of our own rules, and again after a syntax error if PostgreSQL accepts it in a
+/// cast.
 pub(crate) fn parse_type_text<T>(text: &str, rule: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<T> {
     parse_text_with_rule(text, rule).or_else(|error| {
         let tokens = tokens_for_second_attempt("SELECT NULL::", (text, 0), error)?;
@@ -156,7 +157,8 @@ pub(crate) fn parse_type_text<T>(text: &str, rule: fn(&mut TokenCursor<'_>) -> R
     })
 }
 
-/// The tokens of a part of a statement as the grammar rewrites them behind `head`; the first attempt's `error` if they are not valid there.
+/// The tokens of a part of a statement as the grammar rewrites them behind `head`; the first attempt's `error` if they
+/// are not valid there.
 fn tokens_for_second_attempt(head: &str, (part, base): (&str, usize), error: Error) -> Result<Vec<TokenWithSpan>> {
     if !error::is_unexpected_token_error(&error) {
         return Err(error);

@@ -11,17 +11,20 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// Reserved words that may name a function or a type.
-const TYPE_FUNC_NAME_KEYWORDS: &str = "authorization binary collation concurrently cross current_schema freeze full ilike inner is \
-    isnull join left like natural notnull outer overlaps right similar tablesample verbose";
+const TYPE_FUNC_NAME_KEYWORDS: &str = "\
+    authorization binary collation concurrently cross current_schema freeze full ilike inner is isnull join left \
+    like natural notnull outer overlaps right similar tablesample verbose";
 /// Words that may name anything but a function or a type.
-const COL_NAME_KEYWORDS: &str = "between bigint bit boolean char character coalesce dec decimal exists extract float greatest \
-    grouping inout int integer interval least national nchar none normalize nullif numeric out overlay position precision \
-    real row setof smallint substring time timestamp treat trim values varchar xmlattributes xmlconcat xmlelement \
-    xmlexists xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable";
+const COL_NAME_KEYWORDS: &str = "\
+    between bigint bit boolean char character coalesce dec decimal exists extract float greatest grouping inout int \
+    integer interval least national nchar none normalize nullif numeric out overlay position precision real row \
+    setof smallint substring time timestamp treat trim values varchar xmlattributes xmlconcat xmlelement xmlexists \
+    xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable";
 /// Words that need AS to be the alias of a result column.
-const AS_LABEL_KEYWORDS: &str = "array as char character create day except fetch filter for from grant group having hour intersect \
-    into isnull limit minute month notnull offset on order over overlaps precision returning second to union varying \
-    where window with within without year";
+const AS_LABEL_KEYWORDS: &str = "\
+    array as char character create day except fetch filter for from grant group having hour intersect into isnull \
+    limit minute month notnull offset on order over overlaps precision returning second to union varying where \
+    window with within without year";
 /// Operators that the grammar names one by one.
 const NAMED_OPERATORS: [&str; 13] = ["+", "-", "*", "/", "%", "^", "<", ">", "=", "<=", ">=", "<>", "=>"];
 

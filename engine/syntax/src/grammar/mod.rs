@@ -1,4 +1,5 @@
-//! A second opinion on a statement that the parser cannot read: is it valid in PostgreSQL, or with Quorate's own clauses?
+//! A second opinion on a statement that the parser cannot read: is it valid in PostgreSQL, or with Quorate's own
+//! clauses?
 //!
 //! ```text
 //!   not valid                                the syntax error stands
@@ -7,10 +8,11 @@
 //!   valid ─► read again, now that the grammar has told names from keywords, and has dropped and added words
 //!              └► still not readable: 0A000
 //! ```
-//! `postgres.ebnf` is the grammar and `rules.rs` reads it. `classes.rs` says which of its terminals a token is, and `recognizer.rs` finds a
-//! derivation. Statements that are read at once never come here.
+//! `postgres.ebnf` is the grammar and `rules.rs` reads it. `classes.rs` says which of its terminals a token is, and
+//! `recognizer.rs` finds a derivation. Statements that are read at once never come here.
 //!
-//! Invariant: the grammar has every statement that can hold an expression or a type, since any of those may need the second attempt.
+//! Invariant: the grammar has every statement that can hold an expression or a type, since any of those may need the
+//! second attempt.
 
 mod classes;
 mod recognizer;

@@ -1,7 +1,7 @@
 //! Matches tokens against the grammar, and traces one way through it.
 //!
-//! The recognizer builds no tree: it follows all alternatives at once, as sets of positions, and remembers where each rule can end.
-//! It enters only the parts that can begin with the token at hand.
+//! The recognizer builds no tree: it follows all alternatives at once, as sets of positions, and remembers where each
+//! rule can end. It enters only the parts that can begin with the token at hand.
 //!
 //! Invariant: the steps are bounded in proportion to the tokens. They can be cancelled, and their memory is charged.
 
@@ -11,8 +11,8 @@ use quorate_types::meter;
 use quorate_types::stack::with_enough_stack;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Limit on attempts to match a part of a rule: so many for any statement, and so many more for each of its tokens. A token of a
-/// long statement takes a few hundred.
+/// Limit on attempts to match a part of a rule: so many for any statement, and so many more for each of its tokens. A
+/// token of a long statement takes a few hundred.
 const MAX_BASE_STEPS: usize = 4_000_000;
 const MAX_STEPS_PER_TOKEN: usize = 4_000;
 
@@ -28,7 +28,8 @@ pub(super) enum TokenRole {
 #[derive(Default)]
 pub(super) struct Derivation {
     pub(super) roles: BTreeMap<usize, TokenRole>,
-    /// Words to add, each list with the position that it stands before. The trace goes backwards, so the first comes last.
+    /// Words to add, each list with the position that it stands before. The trace goes backwards, so the first comes
+    /// last.
     pub(super) added: Vec<(usize, &'static [&'static str])>,
     /// The position and the key of the first form that is refused.
     pub(super) newer: Option<(usize, &'static str)>,

@@ -1,4 +1,5 @@
-//! The notation of `postgres.ebnf`, read into a tree for each rule, and the tokens with which each part of a rule can begin.
+//! The notation of `postgres.ebnf`, read into a tree for each rule, and the tokens with which each part of a rule can
+//! begin.
 
 use super::classes::{ClassifiedToken, TokenClass};
 use std::collections::BTreeMap;

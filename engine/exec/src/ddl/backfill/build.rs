@@ -191,7 +191,8 @@ pub async fn renew_index_ids(writer: &mut CatalogWriter<'_, '_>, table: &mut Tab
     Ok(())
 }
 
-/// The [`Index::first_id`] of an index that takes the place of `old`, and keeps its OID if the cluster version allows that.
+/// The [`Index::first_id`] of an index that takes the place of `old`, and keeps its OID if the cluster version allows
+/// that.
 pub fn first_id_after_renewal(client: &Client, old: &Index) -> Option<IndexId> {
     old.first_id.or(client.version().has(Feature::IndexOids).then_some(old.id))
 }

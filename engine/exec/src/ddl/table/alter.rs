@@ -286,7 +286,8 @@ async fn add_column(
     Ok(())
 }
 
-/// The sequence and the default of a new serial column. A partition shares those of its root, which has got the column first.
+/// The sequence and the default of a new serial column. A partition shares those of its root, which has got the column
+/// first.
 async fn sequence_for_new_column(
     writer: &mut CatalogWriter<'_, '_>,
     table: &Table,

@@ -41,7 +41,8 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &Key
     writer.put_table(table).await
 }
 
-/// Replaces the index `name` by a constraint whose entries have another form. The new index gets the OID and the comments.
+/// Replaces the index `name` by a constraint whose entries have another form. The new index gets the OID and the
+/// comments.
 async fn rebuild_as_constraint(
     writer: &mut CatalogWriter<'_, '_>,
     mut table: Table,

@@ -109,7 +109,8 @@ impl Binder<'_> {
             origins.any(|(_, column)| column == XMIN_COLUMN_ID)
         };
         let reads_stamp = *argument.ty() == Type::Xid && argument.any(&mut |part| is_stamp(part));
-        let hint = "The xmin of a row is a version, which can only be compared for equality. Keep the time of a change in a column.";
+        let hint = "The xmin of a row is a version, which can only be compared for equality. \
+                    Keep the time of a change in a column.";
         self.refuse_if(reads_stamp, "age(xmin) of a row in a user's table", hint, span)
     }
 

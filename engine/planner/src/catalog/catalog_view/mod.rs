@@ -89,7 +89,8 @@ pub struct CatalogView {
     names: OrdMap<(NameKind, u32), OrdMap<String, u32>>,
     /// For each index and constraint, the descriptor that holds it.
     holders: OrdMap<u32, u32>,
-    /// The table of each index id that `holders` lacks: that of an index over a hidden row id, or one that is not its index's OID.
+    /// The table of each index id that `holders` lacks: that of an index over a hidden row id, or one that is not its
+    /// index's OID.
     unlisted_index_ids: OrdMap<u32, u32>,
     /// The names of constraints that are no indexes, with their schema and id.
     constraint_names: OrdSet<(SchemaId, String, u32)>,

@@ -223,8 +223,9 @@ impl IndexColumn {
 }
 
 impl Index {
-    /// The identity of the index in the system tables, in `regclass` values, in comments and in dependencies. Unlike the
-    /// id, it outlasts TRUNCATE, REINDEX and rewrites, from cluster version 7 on. A partitioned index has no entries, so its id is its OID.
+    /// The identity of the index in the system tables, in `regclass` values, in comments and in dependencies. Unlike
+    /// the id, it outlasts TRUNCATE, REINDEX and rewrites, from cluster version 7 on. A partitioned index has no
+    /// entries, so its id is its OID.
     pub fn oid(&self) -> u32 {
         self.first_id.unwrap_or(self.id).0
     }

@@ -64,8 +64,8 @@ pub struct OperatorActuals {
 }
 
 impl OperatorActuals {
-    /// The lines below the plan, for the [totals](total_actuals) of a statement. The time follows the `further` ones, since tools for
-    /// PostgreSQL look for it in the last line.
+    /// The lines below the plan, for the [totals](total_actuals) of a statement. The time follows the `further` ones,
+    /// since tools for PostgreSQL look for it in the last line.
     pub fn summary(&self, further: Vec<(&'static str, String)>) -> Vec<(&'static str, String)> {
         let mut totals = vec![
             ("Rows", self.rows.to_string()),

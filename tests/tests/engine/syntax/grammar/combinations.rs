@@ -16,7 +16,8 @@ fn sections() -> Sections {
     include_str!("combinations.txt").split("\n[").skip(1).map(section).collect()
 }
 
-/// Fills the first hole with the form at `first`, and each further one with that at `others`. Both count round in their section.
+/// Fills the first hole with the form at `first`, and each further one with that at `others`. Both count round in their
+/// section.
 fn fill(sections: &Sections, text: &str, first: usize, others: usize) -> String {
     let Some((head, tail)) = text.split_once('@') else { return text.to_owned() };
     let kind = KINDS.into_iter().find(|kind| tail.starts_with(kind)).unwrap();

@@ -60,3 +60,11 @@ fn invalid_statements_stay_syntax_errors() {
         assert!(outcome(sql).starts_with("42601 syntax error at"), "{sql}");
     }
 }
+
+#[test]
+fn joins_that_nest_without_parentheses_have_enough_stack() {
+    for count in [30, 300] {
+        let sql = format!("SELECT 1 FROM t{}{}", " LEFT JOIN t".repeat(count), " ON true".repeat(count));
+        assert_eq!(outcome(&sql), "read");
+    }
+}
