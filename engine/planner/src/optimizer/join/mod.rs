@@ -54,8 +54,11 @@ impl Planner {
                 let inner = Rel::Join { left, right, kind: JoinKind::Inner, on, lateral };
                 self.join(inner, conjuncts, want)
             }
+            // Some subqueries in the condition of a FULL JOIN are refused, which must not depend on the plan.
             Rel::Join { left, right, kind: JoinKind::Full, on, lateral }
-                if optimizes && [&left, &right].into_iter().any(|side| rejects_unmatched_rows(&conjuncts, side)) =>
+                if optimizes
+                    && !has_subquery(&on)
+                    && [&left, &right].into_iter().any(|side| rejects_unmatched_rows(&conjuncts, side)) =>
             {
                 let kind = if rejects_unmatched_rows(&conjuncts, &left) { JoinKind::Left } else { JoinKind::Right };
                 self.join(Rel::Join { left, right, kind, on, lateral }, conjuncts, want)
