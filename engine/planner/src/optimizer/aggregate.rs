@@ -90,7 +90,12 @@ impl Planner {
         let skips = skipping.is_some();
         let mut built = match (&first, skipping) {
             (Some(first), _) => {
-                let below = Requirements { order: first.order.clone(), expected: Some(first.rows), ..below };
+                let mut below = Requirements { order: first.order.clone(), expected: Some(first.rows), ..below };
+                // A further key that nothing provides makes the scan count the ties, which are all its rows if a
+                // condition fixes the keys.
+                if !skips {
+                    below.order.push((self.new_col(), false));
+                }
                 self.build(input, down, &below)?
             }
             (None, Some(skipping)) => self.build(input, down, &Requirements { columns: below.columns, ..skipping })?,

@@ -35,32 +35,7 @@ impl Planner {
         // A volatile expression runs even if its value is not read.
         let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || has_effects(expr);
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
-        let mut below = Requirements {
-            columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
-            order: self.order_of_originals(&want.order, &|id| definition_of(id, &columns).cloned()),
-            limit: want.limit.clone().filter(|_| here.is_empty()),
-            expected: want.expected.filter(|_| here.is_empty() || self.nearest_sort(&want.order).is_some()),
-            skipped: want.skipped,
-            saving: want.saving,
-        };
-        // A sort key such as `random()` is computed for the order alone, so it is not needed for the rows that are not
-        // read.
-        let is_sort_key = |col: &Col| want.order.iter().any(|(id, _)| *id == col.id);
-        if !want.order.is_empty() && columns.iter().any(|(col, expr)| has_effects(expr) && !is_sort_key(col)) {
-            below.saving = ScanSaving::WholeOrder;
-        } else if below.expected.is_none() && !here.is_empty() {
-            below.expected = self.first_rows_before_filter(want, here.len());
-        }
-        below = below.with_columns_of(columns.iter().map(|(_, expr)| expr));
-        // The input can provide only the keys before the first computed one.
-        let passed_keys = self.leading_keys_over(&below.order, |id| !own.contains(&id));
-        if passed_keys < below.order.len() {
-            below.expected = if passed_keys > 0 { self.first_rows(&below) } else { None };
-            below.limit = None;
-            if below.expected.is_none() {
-                below.order.clear();
-            }
-        }
+        let below = self.extend_input_requirements(&columns, &own, &here, want);
         let mut built = self.build(input, down, &below)?;
         if columns.is_empty() {
             return self.filter(built, here);
@@ -106,6 +81,42 @@ impl Planner {
         }
         let built = self.project(built, exprs, types, layout);
         self.filter(built, here)
+    }
+
+    /// The requirements on the input of the needed `columns`, out of the `own` ones, below the conditions `here`.
+    fn extend_input_requirements(
+        &mut self,
+        columns: &[(Col, Expr)],
+        own: &BTreeSet<ColId>,
+        here: &[Expr],
+        want: &Requirements,
+    ) -> Requirements {
+        let mut below = Requirements {
+            columns: &Requirements::columns(want.columns.clone()).with_columns_of(here).columns - own,
+            order: self.order_of_originals(&want.order, &|id| definition_of(id, columns).cloned()),
+            limit: want.limit.clone().filter(|_| here.is_empty()),
+            expected: want.expected.filter(|_| here.is_empty() || self.nearest_sort(&want.order).is_some()),
+            skipped: want.skipped,
+            saving: want.saving,
+        };
+        // A sort key such as `random()` serves the order alone, so the rows that are not read do not need it.
+        let is_sort_key = |col: &Col| want.order.iter().any(|(id, _)| *id == col.id);
+        if !want.order.is_empty() && columns.iter().any(|(col, expr)| has_effects(expr) && !is_sort_key(col)) {
+            below.saving = ScanSaving::WholeOrder;
+        } else if below.expected.is_none() && !here.is_empty() {
+            below.expected = self.first_rows_before_filter(want, here.len());
+        }
+        below = below.with_columns_of(columns.iter().map(|(_, expr)| expr));
+        // The input can provide only the keys before the first computed one.
+        let passed_keys = self.leading_keys_over(&below.order, |id| !own.contains(&id));
+        if passed_keys < below.order.len() {
+            below.expected = if passed_keys > 0 { self.first_rows(&below) } else { None };
+            below.limit = None;
+            if below.expected.is_none() {
+                below.order.clear();
+            }
+        }
+        below
     }
 
     pub(super) fn extend_set(

@@ -11,6 +11,7 @@
 //!             aggregate    groups (extremes: MIN and MAX)             set        DISTINCT and set operations
 //!             limit        how many rows are needed at all            extend     computed columns
 //!             window       window functions                           parts      WITH queries that change rows
+//!             sort         ORDER BY
 //!             order        prefixes of an order under a limit         merge_append  ordered branches and partitions
 //!             lock         row locks: in scans, or above them
 //!             recheck      the conditions and columns that a cursor evaluates again for a changed row
@@ -47,6 +48,7 @@ mod recursion;
 mod rewrite;
 mod scan;
 mod set;
+mod sort;
 mod subquery;
 mod tids;
 mod window;

@@ -51,7 +51,7 @@ const FIRST_ROWS: &[(&str, &[&str])] = &[
     (
         "WindowAgg",
         &[
-            "select id, row_number() over () from sale order by id limit 10",
+            "select *, row_number() over () from sale order by id limit 10",
             "select id, sum(amount) over (order by id), lead(id, 3) over (order by id) from sale order by id limit \
              10",
             "select id, count(*) over (partition by buyer) from sale order by buyer, id limit 10",
@@ -121,6 +121,10 @@ async fn the_first_rows_are_found_without_reading_the_others() {
         assert!(plan.contains("Execution: columns"), "{sql}: {plan}");
         assert!(!["Incremental", "GroupAggregate", "Merge"].iter().any(|it| plan.contains(it)), "{sql}: {plan}");
     }
+    // A single group is aggregated at the leaseholders.
+    let one_group = "explain select buyer, count(*) from sale where buyer = 7 group by buyer limit 1";
+    let plan = answer(&mut session, one_group).await;
+    assert!(plan.contains("HashAggregate"), "{plan}");
     // A filter keeps a scan from skipping, so walking the index would fetch every row.
     run_all(&mut session, &["create index on sale (shop)", "analyze sale"]).await;
     for condition in ["amount > 3", "amount in (select id from shop) or note is null"] {

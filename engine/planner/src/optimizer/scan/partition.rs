@@ -50,6 +50,7 @@ impl Planner {
             (below.order, below.limit, below.expected) = (want.order.clone(), want.limit.clone(), want.expected);
         }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
+        // Each partition that may hold a row is planned like a table.
         let prunes = self.options.optimizer && split.partitioning.can_prune_by_comparison();
         let pruner = PartitionPruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
         let (mut accesses, mut places) = (Vec::new(), vec![None; partitions.len()]);
@@ -75,6 +76,7 @@ impl Planner {
             planned.push(AppendInput { node: self.project_to(built, &columns)?.node, presorted });
             gates.push(gate);
         }
+        // For the first rows in an order, the partitions that lack it are sorted.
         let fixed_key = pruner.fixed_key_values();
         let reads_one = planned.len() < 2 || fixed_key.is_some();
         let presorted = planned.iter().map(|input| input.presorted).min().unwrap_or(below.order.len());
@@ -84,24 +86,14 @@ impl Planner {
             false => (planned.into_iter().map(|input| input.node).collect(), Vec::new()),
         };
         let presorted = if keys.is_empty() { presorted } else { keys.len() };
-        let mut inputs = Vec::with_capacity(nodes.len());
-        let mut rows = 0.0;
-        for (mut node, gate) in nodes.into_iter().zip(gates) {
-            if gate == Expr::bool(true) {
-                rows += node.rows;
-            } else {
-                rows += node.rows / (partitions.len() as f64).sqrt();
-                let (types, rows, predicate) = (node.types.clone(), node.rows, self.resolve_slots(gate, &[])?);
-                node = Node { kind: NodeKind::Filter { input: Box::new(node), predicate }, types, rows };
-            }
-            inputs.push(node);
-        }
+        let (mut inputs, rows) = self.put_behind_gates(nodes, gates, partitions.len())?;
         let mut selector = None;
         if let Some(key) = fixed_key {
             let key = key.into_iter().map(|value| self.resolve_slots(value, &[])).collect::<Result<_>>()?;
             let (table, partitioning) = (split.table.id, split.partitioning.clone());
             selector = Some(Box::new(PartitionSelector { table, partitioning, key, inputs: places.into() }));
         }
+        // Ranges of the first key are read in turn, and other ordered partitions are merged.
         let direction =
             if reads_one { Some(false) } else { partition_scan_direction(split, &source.columns, &below.order) };
         if direction == Some(true) {
@@ -125,6 +117,23 @@ impl Planner {
             built.order = below.order[..presorted].to_vec();
         }
         self.filter(built, later)
+    }
+
+    /// The partitions that are read, each behind its gate unless that is always open, and the estimate of their rows.
+    fn put_behind_gates(&self, nodes: Vec<Node>, gates: Vec<Expr>, partitions: usize) -> Result<(Vec<Node>, f64)> {
+        let mut inputs = Vec::with_capacity(nodes.len());
+        let mut rows = 0.0;
+        for (mut node, gate) in nodes.into_iter().zip(gates) {
+            if gate == Expr::bool(true) {
+                rows += node.rows;
+            } else {
+                rows += node.rows / (partitions as f64).sqrt();
+                let (types, rows, predicate) = (node.types.clone(), node.rows, self.resolve_slots(gate, &[])?);
+                node = Node { kind: NodeKind::Filter { input: Box::new(node), predicate }, types, rows };
+            }
+            inputs.push(node);
+        }
+        Ok((inputs, rows))
     }
 
     /// The requirements on each partition, whose rows go through the `later` conditions afterwards.
