@@ -297,6 +297,10 @@ pub(super) fn parse_parameter(cursor: &mut TokenCursor<'_>) -> Result<ParameterC
             || ["default", "order"].iter().any(|word| is_word(&token.token, word))
     };
     let is_nameless = type_clause(&mut ahead).is_ok() && ahead.peek().is_some_and(ends);
+    // These two words are one type, which only the second attempt reads.
+    if cursor.is_word(0, "nchar") && cursor.is_word(1, "varying") {
+        return Err(cursor.unexpected_token_error());
+    }
     let name = if is_nameless { String::new() } else { cursor.name()? };
     let mode = before.or_else(|| parse_parameter_mode(cursor)).unwrap_or(ParameterMode::In);
     let ty = type_clause(cursor)?;
