@@ -17,8 +17,21 @@ pub(super) fn fold(expr: &mut Expr) {
     }
 }
 
-/// Folds a condition on rows: one that cannot be true is FALSE.
+/// Folds a condition on rows: one that cannot be true is FALSE, and an alternative that is NULL is dropped.
 pub(super) fn fold_condition(condition: &mut Expr) {
+    let conjuncts = match &mut *condition {
+        Expr::And(parts) => parts.as_mut_slice(),
+        other => std::slice::from_mut(other),
+    };
+    // No index can serve `a = 1 OR b = NULL` while it has its second half.
+    for conjunct in conjuncts {
+        if let Expr::Or(alternatives) = conjunct
+            && alternatives.iter().any(is_null)
+        {
+            alternatives.retain(|alternative| !is_null(alternative));
+            fold(conjunct);
+        }
+    }
     let never = |part: &Expr| matches!(literal_truth_value(part), Some(None | Some(false)));
     let is_false = match &*condition {
         Expr::And(parts) => parts.iter().any(never),
