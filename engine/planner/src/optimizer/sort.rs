@@ -2,11 +2,26 @@
 //! first rows are read, the sort is incremental (`order.rs`). A distance may be served by a vector index.
 
 use super::build::{BuiltNode, Planner, Requirements};
-use super::order::can_stop_early;
+use super::order::{can_stop_early, definition_of};
 use super::scan::access;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, SortKey};
 use quorate_types::error::Result;
+use std::collections::BTreeSet;
+
+/// A column decides nothing the second time that it is a key, and no index would have both keys.
+fn without_repeated_columns(mut keys: Vec<SortKey>, input: &Rel) -> Vec<SortKey> {
+    let computed = if let Rel::Extend { columns, .. } = input { &columns[..] } else { &[] };
+    let mut seen = BTreeSet::new();
+    keys.retain(|key| match key.expr {
+        Expr::Column { slot, .. } => match definition_of(slot, computed) {
+            Some(Expr::Column { slot: original, .. }) => seen.insert(*original),
+            _ => seen.insert(slot),
+        },
+        _ => true,
+    });
+    keys
+}
 
 impl Planner {
     pub(super) fn sort(
@@ -16,6 +31,7 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
+        let keys = if self.options.optimizer { without_repeated_columns(keys, &input) } else { keys };
         // The order to ask for. Its leading keys alone are of use only if the operators above stop early.
         let mut order = self.index_order(&keys, &input);
         let has_all_keys = order.len() == keys.len();
