@@ -30,6 +30,11 @@ pub(crate) async fn current_key_column(
     let read = key_in(&position, name, &catalog, table)?;
     let Some(snapshot) = position.query.snapshot else { return Err(Error::internal("a cursor has no snapshot")) };
     let Some(leaf) = leaf_with_key(&catalog, table, read) else { return Ok(Value::Null) };
+    let at_start = position.query.catalog.as_ref().and_then(|catalog| catalog.table(leaf.id));
+    if at_start.is_none_or(|before| before.primary.id != leaf.primary.id) {
+        let message = format!("table \"{}\" was truncated or rewritten after cursor \"{name}\" was opened", leaf.name);
+        return Err(Error::new(SqlState::INVALID_CURSOR_STATE, message));
+    }
     let layout = TableLayout::new(leaf);
     let first = layout.primary.prefix_key(read);
     let mut key = Some(first.clone());

@@ -1,8 +1,9 @@
-//! The tables that the query of a cursor, portal or loop holds while it is open.
+//! The tables that the query of a cursor, portal or loop holds while it is open, if it locks rows. Any other query
+//! holds none: it is read to its end before DDL of its own session, and keeps its snapshot beside that of others.
 //!
 //! ```text
 //!   its own session       must not alter, truncate or drop them (`ddl/open_cursors.rs`)
-//!   other transactions    wait with such a change if the query locks rows; any other query keeps reading its snapshot
+//!   other transactions    wait with such a change
 //! ```
 //! A statement relies on a partition only once it locks a row there. A cursor cannot start again when it finds that the
 //! partition has changed by then, so it enters all that it can reach when it is opened.
@@ -17,20 +18,21 @@ use quorate_types::{Value, interrupt};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The tables that a query scans whatever its parameters are.
-pub fn scanned_tables(plan: &Plan) -> Arc<[TableId]> {
+/// The tables that a query holds whatever its parameters are.
+pub fn held_tables(plan: &Plan) -> Option<Arc<[TableId]>> {
     tables_of(&reachable_scans(plan, None))
 }
 
-/// The tables that a query can scan with the parameters of `env`. Passes the gates of the partitions in which it may lock rows.
+/// The tables that a query holds with the parameters of `env`. Passes the gates of the partitions in which it may lock
+/// rows.
 ///
 /// # Errors
 /// Those of [`Transaction::pass_gates`].
 #[crate::boxed]
-pub async fn enter_cursor_tables(txn: &mut Transaction, plan: &Plan, env: &mut Env) -> Result<Arc<[TableId]>> {
+pub async fn enter_cursor_tables(txn: &mut Transaction, plan: &Plan, env: &mut Env) -> Result<Option<Arc<[TableId]>>> {
     let scans = reachable_scans(plan, Some(env));
-    let is_locked = |scan: &&&Scan| scan.lock.or(scan.lock_above).is_some() && scan.table.partition_of.is_some();
-    let partitions = Vec::from_iter(scans.iter().filter(is_locked).map(|scan| scan.table.clone()));
+    let locked = scans.iter().filter(|scan| is_locked(scan) && scan.table.partition_of.is_some());
+    let partitions = Vec::from_iter(locked.map(|scan| scan.table.clone()));
     let tables = tables_of(&scans);
     let catalog = env.facts.catalog.clone();
     for partition in partitions {
@@ -40,12 +42,17 @@ pub async fn enter_cursor_tables(txn: &mut Transaction, plan: &Plan, env: &mut E
     Ok(tables)
 }
 
-fn tables_of(scans: &[&Scan]) -> Arc<[TableId]> {
-    BTreeSet::from_iter(scans.iter().map(|scan| scan.table.id)).into_iter().collect()
+fn is_locked(scan: &Scan) -> bool {
+    scan.lock.or(scan.lock_above).is_some()
 }
 
-/// The scans of a query, without the partitions that the parameters of `env` exclude. Without `env`, all partitions that are
-/// chosen while the query runs are left out.
+fn tables_of(scans: &[&Scan]) -> Option<Arc<[TableId]>> {
+    let tables = || BTreeSet::from_iter(scans.iter().map(|scan| scan.table.id)).into_iter().collect();
+    scans.iter().copied().any(is_locked).then(tables)
+}
+
+/// The scans of a query, without the partitions that the parameters of `env` exclude. Without `env`, all partitions
+/// that are chosen while the query runs are left out.
 fn reachable_scans<'p>(plan: &'p Plan, env: Option<&Env>) -> Vec<&'p Scan> {
     let PlanBody::Query(root) = &plan.body else { return Vec::new() };
     let mut open = vec![root];

@@ -105,7 +105,7 @@ pub use broadcast::Broadcast;
 pub use catalog::require_named_locks;
 pub use cells::{SessionVectorNotes, VectorIndexes};
 pub use clock::{pg_to_wall, wall_to_pg};
-pub use cursor_tables::{enter_cursor_tables, scanned_tables};
+pub use cursor_tables::{enter_cursor_tables, held_tables};
 pub use ddl::access::password;
 pub use ddl::{CatalogChange, DdlContext, reopen_abandoned_table, run_ddl};
 pub use dml::{Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};

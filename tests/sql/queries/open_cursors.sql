@@ -140,7 +140,7 @@ ERROR 34000: cursor "unknown" does not exist
 CONTEXT: SQL statement "DELETE FROM step WHERE CURRENT OF c"
 PL/pgSQL function inline_code_block line 1 at SQL statement
 
--- DDL must not change a table that a cursor reads.
+-- DDL must not change a table that a locking cursor reads.
 CREATE INDEX by_name ON step (name); CREATE TABLE owner (id int PRIMARY KEY); ALTER TABLE step ADD owner int REFERENCES owner; CREATE MATERIALIZED VIEW names AS SELECT name FROM step
 ----
 CREATE INDEX
@@ -148,7 +148,7 @@ CREATE TABLE
 ALTER TABLE
 SELECT 3
 
-BEGIN; DECLARE c CURSOR FOR SELECT place FROM step ORDER BY place FOR UPDATE; DECLARE d CURSOR FOR SELECT * FROM names; FETCH c; SAVEPOINT s; TRUNCATE step
+BEGIN; DECLARE c CURSOR FOR SELECT place FROM step ORDER BY place FOR UPDATE; DECLARE d CURSOR FOR SELECT * FROM names, price FOR SHARE OF price; FETCH c; SAVEPOINT s; TRUNCATE step
 ----
 BEGIN
 DECLARE CURSOR
@@ -264,7 +264,7 @@ FETCH 1
 ROLLBACK
 
 -- So do the cursors and loops of routines, until they are closed or left.
-BEGIN; DO $$ DECLARE c refcursor := 'c'; BEGIN OPEN c FOR SELECT * FROM price; END $$; SAVEPOINT s; TRUNCATE price
+BEGIN; DO $$ DECLARE c refcursor := 'c'; BEGIN OPEN c FOR SELECT * FROM price FOR UPDATE; END $$; SAVEPOINT s; TRUNCATE price
 ----
 BEGIN
 DO
@@ -285,7 +285,7 @@ HINT: Close the cursor or the portal first.
 CONTEXT: SQL statement "TRUNCATE price"
 PL/pgSQL function inline_code_block line 1 at SQL statement
 
-BEGIN; DO $$ DECLARE r record; BEGIN <<whole>> LOOP FOR r IN SELECT * FROM price LOOP EXIT whole; END LOOP; END LOOP; BEGIN FOR r IN SELECT * FROM price LOOP RAISE 'stop'; END LOOP; EXCEPTION WHEN OTHERS THEN TRUNCATE price; END; END $$; ROLLBACK
+BEGIN; DO $$ DECLARE r record; BEGIN <<whole>> LOOP FOR r IN SELECT * FROM price FOR UPDATE LOOP EXIT whole; END LOOP; END LOOP; BEGIN FOR r IN SELECT * FROM price FOR UPDATE LOOP RAISE 'stop'; END LOOP; EXCEPTION WHEN OTHERS THEN TRUNCATE price; END; END $$; ROLLBACK
 ----
 BEGIN
 DO
@@ -307,3 +307,31 @@ note
 first
 second
 FETCH 2
+
+-- A cursor that locks nothing keeps its rows beside any DDL, but CURRENT OF does not take a new row for its own.
+-- Quorate only from here on: PostgreSQL refuses the DDL
+BEGIN; CREATE TABLE plain (id int PRIMARY KEY); INSERT INTO plain VALUES (1), (2); DECLARE c CURSOR FOR TABLE plain; FETCH c; TRUNCATE plain; INSERT INTO plain VALUES (2); FETCH c; DELETE FROM plain WHERE CURRENT OF c
+----
+BEGIN
+CREATE TABLE
+INSERT 0 2
+DECLARE CURSOR
+id
+1
+FETCH 1
+TRUNCATE TABLE
+INSERT 0 1
+id
+2
+FETCH 1
+ERROR 24000: table "plain" was truncated or rewritten after cursor "c" was opened
+
+ROLLBACK; CREATE TABLE wanted AS SELECT 'a' AS name UNION SELECT 'b'; DO $$ DECLARE r record; BEGIN FOR r IN SELECT name FROM wanted ORDER BY 1 LOOP EXECUTE format('ALTER TABLE wanted ADD %I int', r.name); END LOOP; END $$; SELECT * FROM wanted ORDER BY 1
+----
+ROLLBACK
+SELECT 2
+DO
+name | a | b
+a | NULL | NULL
+b | NULL | NULL
+SELECT 2

@@ -1,7 +1,7 @@
-//! DDL must not change a table that a cursor, a portal or a loop of its own session still reads (55006).
+//! DDL must not change a table that a locking cursor, portal or loop of its own session still reads (55006).
 //!
-//! The statements that PostgreSQL refuses are refused before they run. Tables that are reached by a cascade or by a move of
-//! their rows are found afterwards, in the new catalog.
+//! The statements that PostgreSQL refuses are refused before they run. Tables that are reached by a cascade or by a
+//! move of their rows are found afterwards, in the new catalog.
 
 use crate::eval::Env;
 use quorate_planner::catalog::{CatalogView, Table, TableId};
@@ -12,11 +12,12 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// The tables that the open cursors of a session read.
+/// The tables that the open cursors of a session hold.
 pub(super) struct TablesInUse(BTreeSet<TableId>);
 
 impl TablesInUse {
-    /// The tables that `ddl` must leave alone. Cursors end before their transaction's ON COMMIT, and before their session's schema.
+    /// The tables that `ddl` must leave alone. Cursors end before their transaction's ON COMMIT, and before their
+    /// session's schema.
     pub(super) fn before(env: &Env, ddl: &Ddl) -> TablesInUse {
         if matches!(ddl, Ddl::OnCommit { .. } | Ddl::DiscardTemporary { whole: true, .. }) {
             return TablesInUse(BTreeSet::new());
@@ -35,7 +36,8 @@ impl TablesInUse {
         changed.find(|table| self.0.contains(&table.id)).map_or(Ok(()), |table| Err(in_use_error(tag, &table)))
     }
 
-    /// Fails if a statement has taken away one of the tables, or its rows. The entries of a dropped index stay readable.
+    /// Fails if a statement has taken away one of the tables, or its rows. The entries of a dropped index stay
+    /// readable.
     pub(super) fn refuse_loss(&self, old: &CatalogView, new: &CatalogView) -> Result<()> {
         let rows_of = |table: &Arc<Table>| table.key_prefix(table.primary.id);
         let mut tables = self.0.iter().filter_map(|id| old.table(*id));
@@ -66,7 +68,8 @@ fn named_tables(ddl: &Ddl) -> Vec<&Arc<Table>> {
     }
 }
 
-/// Whether PostgreSQL refuses an action while the rows of the table are being read. Those of a partitioned table are in its partitions.
+/// Whether PostgreSQL refuses an action while the rows of the table are being read. Those of a partitioned table are in
+/// its partitions.
 fn needs_rows_unread(table: &Table, action: &AlterAction) -> bool {
     use AlterAction as A;
     match action {

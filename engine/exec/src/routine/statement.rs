@@ -5,7 +5,7 @@ use super::portal::UnfetchedRows;
 use crate::Row;
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{catalog_dependencies, closed_table, dependency_ids, lock_tables, table_gates_of_plan};
-use crate::cursor_tables::{enter_cursor_tables, scanned_tables};
+use crate::cursor_tables::enter_cursor_tables;
 use crate::ddl::{DdlContext, run_ddl};
 use crate::estimate::EstimateEvaluator;
 use crate::eval::step_retry::StepRetry;
@@ -248,7 +248,6 @@ fn compile_statement(plan: Plan, cursor: Option<CursorQuery>) -> Result<Compiled
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => None,
         _ => Some(program.plan.tag),
     };
-    let cursor = cursor.map(|cursor| CursorQuery { tables: Some(scanned_tables(&program.plan)), ..cursor });
     let is_lazy = is_query && cursor.is_some() && program.locks_lazily();
     let narrowing = (!is_lazy && !cursor.as_ref().is_some_and(|cursor| cursor.locks))
         .then(|| program.plan.room.provide(|| PartitionPlans::of(&program.plan)))
@@ -357,9 +356,9 @@ pub(super) async fn run(
         run.env_mut().snapshot = None;
     }
     if let Some(cursor) = &compiled.cursor {
-        done.cursor.clone_from(cursor);
+        done.cursor = CursorQuery { catalog: Some(env.facts.catalog.clone()), ..cursor.clone() };
         if compiled.is_lazy || cursor.locks {
-            done.cursor.tables = Some(enter_cursor_tables(txn, &compiled.program.plan, run.env_mut()).await?);
+            done.cursor.tables = enter_cursor_tables(txn, &compiled.program.plan, run.env_mut()).await?;
         }
     }
     if compiled.is_lazy {

@@ -1,7 +1,7 @@
 //! The cursors and prepared statements of a session, as a statement sees them.
 
 use crate::Row;
-use quorate_planner::catalog::{TableId, system};
+use quorate_planner::catalog::{CatalogView, TableId, system};
 use quorate_planner::plan::{Plan, RequiredPrivilege};
 use quorate_txn::StatementSnapshot;
 use quorate_types::{Type, Value};
@@ -31,7 +31,7 @@ pub struct ListedCursor {
 /// The facts about the query of an open cursor that later statements need.
 #[derive(Clone, Debug, Default)]
 pub struct CursorQuery {
-    /// The tables that it scans, which its session must not alter, truncate or drop.
+    /// The tables that it scans if it locks rows, which its session must not alter, truncate or drop.
     pub tables: Option<Arc<[TableId]>>,
     /// The tables whose primary keys follow the columns in each row, with the width of each key.
     pub keys: Option<Arc<[(TableId, usize)]>>,
@@ -39,6 +39,8 @@ pub struct CursorQuery {
     pub locks: bool,
     /// The state that it reads.
     pub snapshot: Option<StatementSnapshot>,
+    /// The definitions with which it has begun.
+    pub catalog: Option<Arc<CatalogView>>,
 }
 
 /// A cursor as WHERE CURRENT OF sees it.

@@ -1,12 +1,14 @@
-//! Opens the query of a cursor or portal: it gets its snapshot and its tables now, and computes its rows when they are fetched.
+//! Opens the query of a cursor or portal: it gets its snapshot and its tables now, and computes its rows when they are
+//! fetched.
 //!
-//! A portal is opened by a DECLARE without a name, so it takes the same way through planning, rights, gates and retries.
+//! A portal is opened by a DECLARE without a name, so it takes the same way through planning, rights, gates and
+//! retries.
 
 use super::{CursorOrigin, CursorProgress};
 use crate::error::Error;
 use crate::session::statement::execution::{ExecuteMode, Execution};
-use crate::session::{Prepared, Row, Session};
-use quorate_exec::{CursorQuery, LockedRows, MemoryCharge, PlanRun, Program, enter_cursor_tables, scanned_tables};
+use crate::session::{Prepared, QueryKind, Row, Session};
+use quorate_exec::{CursorQuery, LockedRows, MemoryCharge, PlanRun, Program, enter_cursor_tables, held_tables};
 use quorate_planner::catalog::TableId;
 use quorate_planner::plan::DeclaredCursor;
 use quorate_txn::Transaction;
@@ -29,8 +31,8 @@ pub(in crate::session) struct CursorRows {
 }
 
 impl CursorRows {
-    /// Leaves out the locked rows that the transaction has changed since they were computed. `is_past_end` says that the fetch has
-    /// asked for more rows than were left.
+    /// Leaves out the locked rows that the transaction has changed since they were computed. `is_past_end` says that
+    /// the fetch has asked for more rows than were left.
     pub(in crate::session) fn pass_rows(
         &mut self,
         txn: Option<&Transaction>,
@@ -72,8 +74,14 @@ impl Session {
 
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let txn = txn.ok_or_else(|| Error::internal("no transaction is open"))?;
-        let tables = Some(enter_cursor_tables(txn, plan, run.env_mut()).await?);
-        let query = CursorQuery { tables, keys: Some(keys[..].into()), locks: *locks, snapshot: run.env().snapshot };
+        let tables = enter_cursor_tables(txn, plan, run.env_mut()).await?;
+        let query = CursorQuery {
+            tables,
+            keys: Some(keys[..].into()),
+            locks: *locks,
+            snapshot: run.env().snapshot,
+            catalog: Some(run.env().facts.catalog.clone()),
+        };
         let locked = LockedRows::of(&query, &run);
         let width = if name.is_empty() { plan.columns.as_ref().map(Vec::len) } else { None };
         let stream = self.register_cursor_stream(Box::new(run), query.tables.clone(), first_rows).await?;
@@ -82,7 +90,8 @@ impl Session {
         Ok(Execution::of_cursor(stream, rows))
     }
 
-    /// Runs a [declaration](Session::declaration_for_portal). `first_rows` is the limit of the Execute that has come, or else 0.
+    /// Runs a [declaration](Session::declaration_for_portal). `first_rows` is the limit of the Execute that has come,
+    /// or else 0.
     #[crate::boxed]
     pub(crate) async fn start_portal(
         &mut self,
@@ -118,13 +127,15 @@ impl Session {
         self.open_query(declare, params, self.first_fetch_rows).await
     }
 
-    /// Notes the tables of a named portal that has begun. It keeps them in use until it is closed, as in PostgreSQL.
+    /// Notes the tables that a named portal holds from its start until it is closed.
     pub(crate) fn note_portal_tables(&mut self, name: &str) {
         let Some(portal) = self.cursors.get(name).filter(|portal| portal.query.tables.is_none()) else { return };
         let tables = match (&*portal.progress.lock(), &portal.origin) {
             (CursorProgress::Running(execution), _) if let Some(rows) = &execution.cursor => rows.query.tables.clone(),
-            (_, CursorOrigin::Portal(Some(prepared))) if prepared.query.is_some() && self.block.is_some() => {
-                self.generic_plan(prepared).ok().map(|planned| scanned_tables(&planned.program.plan))
+            (_, CursorOrigin::Portal(Some(prepared)))
+                if prepared.query == Some(QueryKind::Locking) && self.block.is_some() =>
+            {
+                self.generic_plan(prepared).ok().and_then(|planned| held_tables(&planned.program.plan))
             }
             _ => None,
         };

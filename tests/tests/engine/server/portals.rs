@@ -1,4 +1,5 @@
-//! Portals beside cursors and later statements, statements that fail to parse, COPY that waits, and texts in other encodings.
+//! Portals beside cursors and later statements, statements that fail to parse, COPY that waits, and texts in other
+//! encodings.
 
 use super::raw::{Raw, message, query, run};
 use super::*;
@@ -179,18 +180,20 @@ async fn a_portal_locks_the_rows_that_it_returns_and_leaves_out_changed_ones() {
 }
 
 #[tokio::test]
-async fn a_portal_keeps_its_table_in_use_until_it_is_closed() {
+async fn a_locking_portal_keeps_its_table_in_use_until_it_is_closed() {
     let server = Server::start().await;
     let raw = &mut in_block(&server, "SERIALIZABLE").await;
     let in_use = "E(55006 cannot TRUNCATE TABLE \"t\" because it is being used by active queries in this session) Z(E)";
-    for sql in ["TABLE t", "SELECT * FROM t FOR UPDATE"] {
-        for fetch in [Vec::new(), execute("p", 1), execute("p", 0)] {
-            pipeline(raw, &[parse(sql), bind("p"), fetch]).await;
-            assert_eq!(ask(raw, "SAVEPOINT s; TRUNCATE t").await, format!("C(SAVEPOINT) {in_use}"), "{sql}");
-            ask(raw, "ROLLBACK TO s; CLOSE p").await;
-            assert_eq!(ask(raw, "TRUNCATE t; ROLLBACK TO s").await, "C(TRUNCATE TABLE) C(ROLLBACK) Z(T)", "{sql}");
-        }
+    for fetch in [Vec::new(), execute("p", 1), execute("p", 0)] {
+        pipeline(raw, &[parse("SELECT * FROM t FOR UPDATE"), bind("p"), fetch]).await;
+        assert_eq!(ask(raw, "SAVEPOINT s; TRUNCATE t").await, format!("C(SAVEPOINT) {in_use}"));
+        ask(raw, "ROLLBACK TO s; CLOSE p").await;
+        assert_eq!(ask(raw, "TRUNCATE t; ROLLBACK TO s").await, "C(TRUNCATE TABLE) C(ROLLBACK) Z(T)");
     }
+    // A portal that locks nothing holds no table, and still has the rows of its Bind.
+    pipeline(raw, &[parse("SELECT count(*) FROM t"), bind("p")]).await;
+    assert_eq!(ask(raw, "TRUNCATE t").await, "C(TRUNCATE TABLE) Z(T)");
+    assert_eq!(pipeline(raw, &[execute("p", 0)]).await, "D(3) C(SELECT 1) Z(T)");
     server.stop().await;
 }
 
