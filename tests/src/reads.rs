@@ -1,4 +1,5 @@
-//! The rows that a statement reads from its tables and indexes, by `EXPLAIN (ANALYZE, FORMAT JSON)` of Quorate or PostgreSQL.
+//! The rows that a statement reads from its tables and indexes, by `EXPLAIN (ANALYZE, FORMAT JSON)` of Quorate or
+//! PostgreSQL.
 
 use serde_json::Value;
 

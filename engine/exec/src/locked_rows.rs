@@ -20,7 +20,8 @@ pub struct LockedRows {
 }
 
 impl LockedRows {
-    /// `None` if the query locks no row that it shows, or if its own routines may write: their changes leave no row out.
+    /// `None` if the query locks no row that it shows, or if its own routines may write: their changes leave no row
+    /// out.
     pub fn of(query: &CursorQuery, run: &PlanRun) -> Option<LockedRows> {
         if !query.locks || run.program().calls.may_write() {
             return None;

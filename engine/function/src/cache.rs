@@ -1,5 +1,6 @@
 //! Arguments that are parsed before they are used, and are mostly the same for all rows of a statement: formats, names
-//! of zones, JSON paths and text queries. A text is parsed when the first row needs it, so an invalid one fails only then.
+//! of zones, JSON paths and text queries. A text is parsed when the first row needs it, so an invalid one fails only
+//! then.
 
 use crate::json_path::CompiledPath;
 use crate::to_char::{DateFormat, NumberFormat};

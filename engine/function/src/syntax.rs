@@ -21,7 +21,8 @@ pub static SESSION_USER: Builtin = session_builtin("session_user() -> name", Sta
 pub static CURRENT_CATALOG: Builtin = session_builtin("current_database() -> name", Stable, SessionFn::CurrentDatabase);
 pub static CURRENT_SCHEMA: Builtin = session_builtin("current_schema() -> name", Stable, SessionFn::CurrentSchema);
 
-/// One column of the key that a cursor's current row has now, by the cursor, the table, and the position in its primary key.
+/// One column of the key that a cursor's current row has now, by the cursor, the table, and the position in its primary
+/// key.
 pub static CURRENT_OF: Builtin =
     session_builtin("current_of(text, oid, int4) -> any", Volatile, SessionFn::CurrentOf).takes_nulls();
 

@@ -123,7 +123,7 @@ fn initcap(call: &Call<'_>) -> Result<Value> {
 
 /// The first byte at which `part` stands in `text`.
 fn find(text: &str, part: &str) -> Option<usize> {
-    let Some(first) = part.as_bytes().first().filter(|_| text.len() <= MAX_PLAIN_SEARCH_BYTES) else {
+    let (Some(first), ..=MAX_PLAIN_SEARCH_BYTES) = (part.as_bytes().first(), text.len()) else {
         return text.find(part);
     };
     let text = text.as_bytes();

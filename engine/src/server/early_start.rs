@@ -49,7 +49,8 @@ impl ClientConnection {
         Ok(())
     }
 
-    /// Whether the first Execute of a portal must open a cursor. Drivers ask the unnamed portal for one row when they want no more.
+    /// Whether the first Execute of a portal must open a cursor. Drivers ask the unnamed portal for one row when they
+    /// want no more.
     pub(super) fn needs_cursor(&self, query: &Prepared, name: &str, max_rows: usize, mode: ExecuteMode) -> bool {
         query.query == Some(QueryKind::Locking)
             && max_rows > usize::from(name.is_empty())

@@ -16,8 +16,8 @@
 //! Quorate answers without its optimizer on plain tables, with indexes, and with tables in several ranges and constants
 //! as parameters; and over the wire, where it lifts constants out of the text, with another `spelling` of each
 //! statement. The first way runs row by row, and the one with several ranges in column batches of three rows. Where
-//! PostgreSQL is installed, each way is compared with it too. Two checks need no second answer: the rows for which a condition
-//! is true, false and NULL are all rows, and a statement that writes touches the rows that a query shows.
+//! PostgreSQL is installed, each way is compared with it too. Two checks need no second answer: the rows for which a
+//! condition is true, false and NULL are all rows, and a statement that writes touches the rows that a query shows.
 //!
 //! A seed decides everything; a difference is printed with a script that reproduces it:
 //!

@@ -1,8 +1,8 @@
 //! The rows that ordinary queries read, beside PostgreSQL's: each access of `grid.txt` below each of its wrappers.
 //!
-//! A query runs with literals and with parameters, on tables of one range and of several, and must give PostgreSQL's answer.
-//! Where PostgreSQL reads a large part of a table, so that no plan could exceed the limit, the query is left out.
-//! `--nocapture` prints the counts, and `GRID=text` runs only the queries with that text in their names.
+//! A query runs with literals and with parameters, on tables of one range and of several, and must give PostgreSQL's
+//! answer. Where PostgreSQL reads a large part of a table, so that no plan could exceed the limit, the query is left
+//! out. `--nocapture` prints the counts, and `GRID=text` runs only the queries with that text in their names.
 
 use quorate::node::{Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions};

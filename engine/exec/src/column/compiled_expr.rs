@@ -1,5 +1,5 @@
-//! `CompiledExpr`: an expression over batches at the gateway. A kernel computes it, or else an `Operation`. If it has neither, or
-//! they give up, the row evaluator takes the batch.
+//! `CompiledExpr`: an expression over batches at the gateway. A kernel computes it, or else an `Operation`. If it has
+//! neither, or they give up, the row evaluator takes the batch.
 
 use super::batch::ColumnBatch;
 use super::kernel::{Kernel, KernelDecoder, membership_kernel};

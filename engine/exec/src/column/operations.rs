@@ -1,8 +1,8 @@
-//! Functions, casts and operators that have no kernel, over a batch at the gateway. They may need the session, as `to_char`
-//! does, so a leaseholder cannot run them.
+//! Functions, casts and operators that have no kernel, over a batch at the gateway. They may need the session, as
+//! `to_char` does, so a leaseholder cannot run them.
 //!
-//! Each operation runs for all rows before the one above it, which saves the row evaluator's walk for each row. Lazy ones,
-//! such as CASE, are not taken. Like a kernel, this reports no error.
+//! Each operation runs for all rows before the one above it, which saves the row evaluator's walk for each row. Lazy
+//! ones, such as CASE, are not taken. Like a kernel, this reports no error.
 
 use super::batch::ColumnBatch;
 use super::kernel::Kernel;
@@ -67,7 +67,8 @@ impl Operation {
         eager_operands(expr)?.into_iter().map(operand).collect::<Option<_>>().map(Operation::Apply)
     }
 
-    /// The values of `expr`, from which this was made, in the selected `rows`. `budget` is charged with all computed values.
+    /// The values of `expr`, from which this was made, in the selected `rows`. `budget` is charged with all computed
+    /// values.
     pub fn values<'b>(
         &self,
         expr: &Expr,

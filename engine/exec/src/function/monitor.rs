@@ -67,7 +67,8 @@ pub fn relation_size(call: &SessionFunctionCall<'_>, function: CatalogFn) -> Res
         CatalogFn::TotalRelationSize => (true, true),
         _ => (fork == "main", false),
     };
-    let (catalog, oid) = (&call.env.facts.catalog, oid_argument(call));
+    let catalog = &call.env.facts.catalog;
+    let oid = oid_argument(call);
     let spans = match catalog.relation(oid) {
         None if catalog.listed_relation(oid).is_none() => return Ok(Value::Null),
         Some(Relation::Table(table)) => {

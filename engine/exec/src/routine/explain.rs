@@ -17,7 +17,8 @@ pub(super) async fn analyze(
     client: &Client,
     options: ExplainOptions,
 ) -> Result<Vec<String>> {
-    let (plan, runtime) = (run.program().plan.clone(), run.env().facts.runtime.clone());
+    let plan = run.program().plan.clone();
+    let runtime = run.env().facts.runtime.clone();
     let begin = runtime.now();
     run.env_mut().begin_profile();
     // A statement that changes rows ends in its first step.

@@ -134,7 +134,8 @@ impl Interpreter<'_, '_> {
         match items {
             LoopItems::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
             LoopItems::Rows { portal, .. } => {
-                let (row, ty) = (portal.row(round + 1), portal.ty.clone());
+                let row = portal.row(round + 1);
+                let ty = portal.ty.clone();
                 portal.loop_position.store(round + 1, Ordering::Relaxed);
                 let goes_on = row.is_some();
                 *rounds += usize::from(goes_on);

@@ -6,7 +6,7 @@
 //! | `session.rs` | locks, counters, channels, the state of routines | a session | `session_call`, `routine` |
 //! | `deferred.rs` | deferred checks and triggers | a transaction | `dml/constraints/deferred.rs` |
 //! | `events.rs`, `cascade.rs`, `triggers.rs` | work that written rows leave | a statement | `dml/events.rs` |
-//! | `lists.rs` | cursors and prepared statements | a statement | `system/session.rs`, `current_of`, `ddl/open_cursors.rs` |
+//! | `lists.rs` | cursors and prepared statements | a statement | `system/session.rs`, `current_of`, `ddl/` |
 //! | `batching.rs` | shared reads of a subquery | a subquery | `operator/subquery.rs` |
 
 pub(crate) mod batching;

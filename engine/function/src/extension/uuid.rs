@@ -1,4 +1,5 @@
-//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562). The built-in functions that know their layout are here too.
+//! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562). The built-in functions that know their layout are
+//! here too.
 
 use crate::Volatility::{Immutable, Volatile};
 use crate::hosted::{SessionFn, session_builtin};

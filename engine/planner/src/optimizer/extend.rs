@@ -178,7 +178,8 @@ fn inline_columns(conjunct: &mut Expr, columns: &[(Col, Expr)], wanted: &dyn Fn(
     });
 }
 
-/// Whether a definition is a plain value. The branches of a union widen their columns by casts that an index sees through.
+/// Whether a definition is a plain value. The branches of a union widen their columns by casts that an index sees
+/// through.
 fn is_cheap(definition: &Expr) -> bool {
     match definition {
         Expr::Cast { input, to, .. } => cast_preserves_values(input.ty(), to) && matches!(**input, Expr::Column { .. }),

@@ -2,8 +2,9 @@
 //!
 //! OFFSET over a secondary index skips its entries, and fetches only the rows that come out.
 //!
-//! A limit without numbers is a fence: conditions stay above it, and only an order by columns passes, for the first rows. The
-//! fence of a policy lets leakproof conditions and any order pass, since neither can show a row that the policy hides.
+//! A limit without numbers is a fence: conditions stay above it, and only an order by columns passes, for the first
+//! rows. The fence of a policy lets leakproof conditions and any order pass, since neither can show a row that the
+//! policy hides.
 
 use super::build::{BuiltNode, Planner, Requirements, ScanSaving, placeholder_node};
 use super::order::locks_or_has_effects;

@@ -75,7 +75,7 @@ impl Planner {
         order.iter().take_while(|(id, _)| self.indexes.order_expr(*id).is_none_or(|(expr, _)| is_column(expr))).count()
     }
 
-    /// The same order over the columns that its own are copies of. Other keys stay as they are.
+    /// An order over the columns that those of `order` are copies of. Other keys stay as they are.
     pub(super) fn order_of_originals(
         &mut self,
         order: &ScanOrder,

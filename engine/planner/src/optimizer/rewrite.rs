@@ -259,8 +259,9 @@ impl Planner {
         rename_output_columns(Query { rel: self.rewrite_rel(query.rel), columns: query.columns }, columns)
     }
 
-    /// A copy with new columns of a WITH query that asks for one, or that reads rows outside, so that its rows cannot be
-    /// kept for the whole statement. `ids` has the columns outside that the reference knows by other ids than the query.
+    /// A copy with new columns of a WITH query that asks for one, or that reads rows outside, so that its rows cannot
+    /// be kept for the whole statement. `ids` has the columns outside that the reference knows by other ids than the
+    /// query.
     fn copy_cte(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>, is_asked: bool) -> Option<Query> {
         let must_copy = is_correlated(self.cte_queries.get(index)?);
         let query = self.cte_queries[index].as_ref()?;

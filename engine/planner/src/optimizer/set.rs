@@ -79,7 +79,8 @@ impl Planner {
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: ScanOrder::new() }, here)
     }
 
-    /// Moves the conjuncts over the `columns` of a set operation into both its branches, as far as they mean the same there.
+    /// Moves the conjuncts over the `columns` of a set operation into both its branches, as far as they mean the same
+    /// there.
     pub(super) fn push_into_branches(
         &mut self,
         (operation, all): (SetOperation, bool),
@@ -155,7 +156,8 @@ pub(super) fn append_node(sides: Vec<Node>) -> NodeKind {
     NodeKind::Append { inputs, selector: None }
 }
 
-/// Whether all rows with equal `keys` pass or fail a condition together. `is_of_row` tells their columns from outer ones.
+/// Whether all rows with equal `keys` pass or fail a condition together. `is_of_row` tells their columns from outer
+/// ones.
 pub(super) fn holds_for_whole_groups(condition: &Expr, keys: &[Expr], is_of_row: &dyn Fn(ColId) -> bool) -> bool {
     // A plain comparison treats equal values alike, whatever their type.
     let is_plain = condition.is_leakproof();

@@ -43,8 +43,8 @@ impl Session {
         self.streams
     }
 
-    /// As [`Session::register_stream`], for a cursor that has not begun. It computes up to `first_rows` rows now, while a conflict can
-    /// still restart the statement that opens it.
+    /// As [`Session::register_stream`], for a cursor that has not begun. It computes up to `first_rows` rows now, while
+    /// a conflict can still restart the statement that opens it.
     pub(in crate::session) async fn register_cursor_stream(
         &mut self,
         mut run: Box<PlanRun>,

@@ -32,8 +32,9 @@ pub(in crate::session) struct Savepoint {
 }
 
 impl Savepoint {
-    /// Whether the attempt can go on from here after an error. The victim of a deadlock or of a write conflict has only been refused
-    /// a row; it starts a new attempt only if that loses nothing. After any other conflict it could not commit a write.
+    /// Whether the attempt can go on from here after an error. The victim of a deadlock or of a write conflict has only
+    /// been refused a row; it starts a new attempt only if that loses nothing. After any other conflict it could not
+    /// commit a write.
     pub(super) fn is_usable_after(&self, error: &Error) -> bool {
         !error.is_retryable() || (error.is(SqlState::DEADLOCK_DETECTED) || is_write_conflict(error)) && !self.first
     }

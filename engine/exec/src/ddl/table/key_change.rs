@@ -49,7 +49,8 @@ async fn rebuild_as_constraint(
     name: &str,
     key: &Index,
 ) -> Result<()> {
-    let (id, before) = (table.id, writer.view.clone());
+    let id = table.id;
+    let before = writer.view.clone();
     let old = table.indexes.extract_if(.., |index| index.name == name).next();
     let old = old.ok_or_else(|| Error::internal("a plan names an index that is gone"))?;
     writer.put_table(table).await?;

@@ -1,5 +1,5 @@
-//! WHERE CURRENT OF: the rows of a cursor carry the primary keys of their tables, and the condition compares with the key that
-//! the current row has by now.
+//! WHERE CURRENT OF: the rows of a cursor carry the primary keys of their tables, and the condition compares with the
+//! key that the current row has by now.
 
 use crate::binder::Binder;
 use crate::binder::scope::ident;
@@ -12,7 +12,8 @@ use quorate_types::{Type, Value};
 use sqlparser::ast;
 
 /// Appends to the columns of a cursor's query the keys of the tables whose rows it shows one by one. Returns these tables, each with
-/// the number of its key columns, and whether the query locks their rows. A cursor without a name needs them only if it locks.
+/// the number of its key columns, and whether the query locks their rows. A cursor without a name needs them only if it
+/// locks.
 pub fn append_cursor_keys(query: &mut Query, is_named: bool) -> (Vec<(TableId, usize)>, bool) {
     let width = query.columns.len();
     let (mut tables, mut locks) = (Vec::new(), false);

@@ -336,7 +336,8 @@ impl Planner {
         }
     }
 
-    /// Plans the plain access of a leaf. Only a table has an ordered one too, so any other is asked for the order at once.
+    /// Plans the plain access of a leaf. Only a table has an ordered one too, so any other is asked for the order at
+    /// once.
     fn plan_leaf_access(
         &mut self,
         graph: &mut JoinGraph,
@@ -368,7 +369,8 @@ impl Planner {
         Ok(())
     }
 
-    /// Whether the order of a leaf can become that of the join, or a prefix of it that lets the operators above stop early.
+    /// Whether the order of a leaf can become that of the join, or a prefix of it that lets the operators above stop
+    /// early.
     fn can_provide_order(&self, leaf: &JoinLeaf, want: &Requirements) -> bool {
         let own_keys = self.leading_keys_over(&want.order, |id| leaf.columns.contains(&id));
         self.allows(OptimizerRule::OrderedJoin)
@@ -378,8 +380,8 @@ impl Planner {
                 || self.can_provide_nearest_order(&want.order, |id| leaf.columns.contains(&id)))
     }
 
-    /// The rows that are read of an ordered leaf that is no table. It is planned before the selectivity of the joins is known, so
-    /// it counts on an early stop only if the other leaves are likely to keep its rows.
+    /// The rows that are read of an ordered leaf that is no table. It is planned before the selectivity of the joins is
+    /// known, so it counts on an early stop only if the other leaves are likely to keep its rows.
     fn expected_leaf_rows(&self, graph: &JoinGraph, at: usize, want: &Requirements) -> Option<f64> {
         if self.nearest_sort(&want.order).is_some() {
             return want.expected;

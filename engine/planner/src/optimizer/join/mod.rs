@@ -239,7 +239,8 @@ impl Planner {
         self.filter(built, above)
     }
 
-    /// The cheapest way to the rows of a lateral side for `runs` left rows. `per_row` is the plan of `rel` for one of them.
+    /// The cheapest way to the rows of a lateral side for `runs` left rows. `per_row` is the plan of `rel` for one of
+    /// them.
     fn share_lateral_runs(
         &mut self,
         rel: Rel,
@@ -259,7 +260,8 @@ fn belongs_to_left(conjunct: &Expr, right: &BTreeSet<ColId>) -> bool {
     read.is_disjoint(right) && !(read.is_empty() && conjunct.has_effects())
 }
 
-/// Whether a condition above an outer join rejects the rows in which the columns of `right` are NULL for lack of a partner.
+/// Whether a condition above an outer join rejects the rows in which the columns of `right` are NULL for lack of a
+/// partner.
 fn rejects_unmatched_rows(conjuncts: &[Expr], right: &Rel) -> bool {
     !conjuncts.is_empty() && {
         let nullable = right.visible_columns();

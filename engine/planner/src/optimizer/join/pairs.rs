@@ -1,4 +1,5 @@
-//! The leaves that may be joined directly, and the pairs of connected sets of them, each once (Moerkotte and Neumann, DPccp).
+//! The leaves that may be joined directly, and the pairs of connected sets of them, each once (Moerkotte and Neumann,
+//! DPccp).
 
 use super::derived::{constant_of, equal_columns};
 use super::graph::{JoinGraph, LeafSet, leaf_indexes};
@@ -20,7 +21,8 @@ pub(super) fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
     graph.edges.iter().for_each(|edge| connect(&mut adjacent, edge.leaves));
     graph.leaves.iter().enumerate().for_each(|(at, leaf)| connect(&mut adjacent, leaf.needs | (1 << at)));
     (0..graph.leaves.len()).flat_map(|at| key_providers(graph, at)).for_each(|set| connect(&mut adjacent, set));
-    let (mut seen, mut smallest): (LeafSet, LeafSet) = (0, 0);
+    let mut seen: LeafSet = 0;
+    let mut smallest: LeafSet = 0;
     for first in 0..graph.leaves.len() {
         if seen & (1 << first) != 0 {
             continue;
@@ -37,8 +39,8 @@ pub(super) fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
     adjacent
 }
 
-/// For each index of a leaf, the small leaves that together give the values of its first key columns, if these are several.
-/// All pairs of their rows may be fewer than the rows that one of them finds alone.
+/// For each index of a leaf, the small leaves that together give the values of its first key columns, if these are
+/// several. All pairs of their rows may be fewer than the rows that one of them finds alone.
 fn key_providers(graph: &JoinGraph, at: usize) -> Vec<LeafSet> {
     let leaf = &graph.leaves[at];
     let Some(source) = &leaf.table else { return Vec::new() };

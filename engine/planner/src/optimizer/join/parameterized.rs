@@ -7,9 +7,9 @@
 //!                                                         ->  Scan sale (buyer = b.id)
 //!                                                         ->  Scan old_sale (buyer = b.id)
 //! ```
-//! The leaf is planned once more, below the conditions of its join, in which the other side's columns are outer ones. These
-//! conditions go down like any others, so a LIMIT or a fence stops them, and the plan is then too dear to be chosen. The fence of
-//! a policy lets leakproof ones pass (`limit.rs`).
+//! The leaf is planned once more, below the conditions of its join, in which the other side's columns are outer ones.
+//! These conditions go down like any others, so a LIMIT or a fence stops them, and the plan is then too dear to be
+//! chosen. The fence of a policy lets leakproof ones pass (`limit.rs`).
 //!
 //! Invariant: a leaf that locks, is volatile or calls a routine runs once.
 //! Invariant: a condition that a row of the leaf can make fail sees only the rows that the leaf returns.
@@ -30,11 +30,13 @@ use quorate_types::stack::recurse_metered;
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
-/// Maximum plans of this kind for one statement. A leaf may have such leaves itself, so each level would double the work.
+/// Maximum plans of this kind for one statement. A leaf may have such leaves itself, so each level would double the
+/// work.
 const MAX_PARAMETERIZED_PLANS: usize = 48;
 /// Maximum relations of a leaf that is planned again.
 const MAX_RELATIONS_PER_LEAF: usize = 256;
-/// The factor on the cost of a run. Unlike a look-up in a table, this join cannot switch to hashing if its estimate is wrong.
+/// The factor on the cost of a run. Unlike a look-up in a table, this join cannot switch to hashing if its estimate is
+/// wrong.
 const RISK_FACTOR: f64 = 1.5;
 
 /// A leaf that is planned for one row of the other side.
@@ -110,7 +112,8 @@ impl Planner {
         self.rows_filtered = rows_filtered;
         let (built, rules) = planned?;
 
-        // Init plans would run even if this plan is not chosen. The plain plan has made all WITH queries, so none owns them.
+        // Init plans would run even if this plan is not chosen. The plain plan has made all WITH queries, so none owns
+        // them.
         if self.init.len() > init_plans {
             self.init.truncate(init_plans);
             return Ok(None);
@@ -159,7 +162,8 @@ fn has_only_stored_sources(rel: &Rel) -> bool {
     relations <= MAX_RELATIONS_PER_LEAF && has_table && !has_other_source
 }
 
-/// Whether no row of a leaf with these `columns` can make a condition fail. A key is computed for each left row in any join.
+/// Whether no row of a leaf with these `columns` can make a condition fail. A key is computed for each left row in any
+/// join.
 fn may_run_inside(condition: &Expr, columns: &BTreeSet<ColId>) -> bool {
     let is_key = |side: &Expr| columns_of(side).is_disjoint(columns) && side.is_safe_at_run_time();
     match condition {

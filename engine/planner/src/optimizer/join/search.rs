@@ -275,7 +275,8 @@ impl JoinOrderSearch<'_> {
         };
         let indexed = match single_leaf(right) {
             Some(at) if edges != 0 => {
-                // Another relation than a table is planned again only if its runs have a chance, if need be under a limit.
+                // Another relation than a table is planned again only if its runs have a chance, if need be under a
+                // limit.
                 let may_win = rows * self.fraction * cost::RERUN_COST < whole.1.all;
                 self.lookup_method(left, (at, edges), may_win)?
             }

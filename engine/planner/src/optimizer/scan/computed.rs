@@ -16,7 +16,7 @@ use super::access::ScanOrder;
 use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::optimizer::build::Planner;
 use crate::optimizer::estimate::Estimator;
-use crate::optimizer::fold::fold;
+use crate::optimizer::fold::{fold, fold_condition};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::analysis::implication::{ConstantOrigin, implies, normalize_condition, normalize_value};
 use crate::plan::analysis::pattern::Pattern;
@@ -27,7 +27,8 @@ use quorate_types::stack::recurse_metered;
 use quorate_types::{Collation, Value};
 use std::sync::Arc;
 
-/// Sort keys beyond which no more are derived for the branches of a union. Each table of the statement gets a copy of all.
+/// Sort keys beyond which no more are derived for the branches of a union. Each table of the statement gets a copy of
+/// all.
 const MAX_DERIVED_ORDER_KEYS: usize = 256;
 
 /// The planner's knowledge of such indexes, for a whole statement.
@@ -52,7 +53,8 @@ impl ExpressionIndexes {
         one == other && one.is_repeatable()
     }
 
-    /// The expression that the id of an order stands for, and whether its NULLs are at the other end; `None` for a column.
+    /// The expression that the id of an order stands for, and whether its NULLs are at the other end; `None` for a
+    /// column.
     pub(in crate::optimizer) fn order_expr(&self, id: ColId) -> Option<(&Expr, bool)> {
         self.orders.iter().find(|key| key.id == id).map(|key| (&key.written, key.nulls_flipped))
     }
@@ -143,7 +145,8 @@ impl Planner {
         TableSource { table, columns, alias, lock, computed, profile }
     }
 
-    /// Whether a table in `rel` has an expression as the key of an index over all its rows, so that it fails for none of them.
+    /// Whether a table in `rel` has an expression as the key of an index over all its rows, so that it fails for none
+    /// of them.
     pub(in crate::optimizer) fn is_index_key(&self, expr: &Expr, rel: &Rel) -> bool {
         let whole = || self.indexes.bound.iter().filter(|index| !index.keys.is_empty() && index.predicate.is_none());
         if whole().next().is_none() || !can_be_index_key(expr) {
@@ -217,7 +220,8 @@ fn with_ids(expr: &Expr, columns: &[Col]) -> Expr {
     expr
 }
 
-/// Whether an expression has a form of an optional filter, `$1 IS NULL OR a = $1` or `coalesce($1, a)`, that parameters decide.
+/// Whether an expression has a form of an optional filter, `$1 IS NULL OR a = $1` or `coalesce($1, a)`, that parameters
+/// decide.
 fn is_optional(expr: &Expr) -> bool {
     let is_switch = |operand: &Expr| has_parameter(operand) && operand.is_known_when_planned();
     let has_switch = match expr {
@@ -309,7 +313,8 @@ impl TableExpressionIndexes {
         normalize_value(expr, ConstantOrigin::Given(&self.values)).as_literal().cloned()
     }
 
-    /// The value of an immutable expression, such as `$1 || '%'`, if its parameters are known. It has the expression's type.
+    /// The value of an immutable expression, such as `$1 || '%'`, if its parameters are known. It has the expression's
+    /// type.
     pub(super) fn computed_value(&self, expr: &Expr, estimator: &Estimator) -> Option<Value> {
         let mut constant = expr.is_known_when_planned().then(|| expr.clone())?;
         constant.transform(&mut |part| {
@@ -322,7 +327,8 @@ impl TableExpressionIndexes {
         (!has_parameter(&constant) && constant.is_immutable()).then(|| estimator.evaluate(&constant))?
     }
 
-    /// The conjuncts without the optional filters that the values of the parameters turn off, and with the others in plain form.
+    /// The conjuncts without the optional filters that the values of the parameters turn off, and with the others in
+    /// plain form.
     pub(super) fn decide_optional_filters(&self, mut conjuncts: Vec<Expr>, estimator: &Estimator) -> Vec<Expr> {
         if self.values.is_empty() {
             return conjuncts;
@@ -339,11 +345,7 @@ impl TableExpressionIndexes {
                     fold(part);
                 }
             });
-            // Only whether a conjunct is true counts, so an alternative that is NULL is none.
-            if let Expr::Or(parts) = conjunct {
-                parts.retain(|part| !part.as_literal().is_some_and(Value::is_null));
-                fold(conjunct);
-            }
+            fold_condition(conjunct);
         }
         conjuncts.into_iter().flat_map(conjuncts_of).collect()
     }
@@ -401,7 +403,7 @@ impl TableExpressionIndexes {
             let bytewise = || table.all_indexes().filter(|index| index.key_version == 0);
             let indexed = |place| bytewise().any(|index| table.key_positions(index).contains(&place));
             self.key_expr_position(expr).is_some()
-                || super::access::bare_column_position(columns, expr).is_some_and(indexed)
+                || super::indexable::bare_column_position(columns, expr).is_some_and(indexed)
         };
         let may_become_key = |side: &Expr| {
             let has_constant = |key: &Expr| key.any(&mut |part| part.as_literal().is_some());

@@ -5,13 +5,14 @@
 //!   keyset.rs      several ranges of one index          union.rs          one index for each alternative of an OR
 //!   skip.rs        jumps from group to group            search.rs         inverted indexes
 //!   partition.rs   partitioned tables                   prune.rs          which partitions can hold a row
-//!   order.rs       the order in which rows come
+//!   order.rs       the order in which rows come         indexable.rs      the conditions that an index serves
 //!   nearest.rs     vector indexes                       virtual_scan.rs   system tables
 //!   nearest_page.rs   OFFSET over a vector index
 //! ```
 
 pub(super) mod access;
 pub(super) mod computed;
+mod indexable;
 mod keyset;
 pub(super) mod nearest;
 pub(super) mod nearest_page;

@@ -8,7 +8,8 @@
 //! ```
 //! The sort asks for an order under an id of its own. That order is only roughly right, so nothing else may rely on it.
 
-use super::access::{self, AccessPath, ScanOrder, ScanRequirements, key_column};
+use super::access::{self, AccessPath, ScanOrder, ScanRequirements};
+use super::indexable::key_column;
 use super::{TableAccess, TableSource, search};
 use crate::catalog::{IndexId, Table};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};

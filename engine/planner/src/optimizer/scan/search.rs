@@ -3,7 +3,8 @@
 //! The rows come in the order of the primary key and within its spans, so a search is a path of the primary index that skips
 //! rows. The conditions stay in the filter.
 
-use super::access::{self, AccessPath, ScanRequirements, is_known_before_scan, key_column};
+use super::access::{self, AccessPath, ScanRequirements};
+use super::indexable::{is_known_before_scan, key_column};
 use super::{TableAccess, TableSource};
 use crate::catalog::{ExclusionOperator, Index, IndexId, InvertedIndexGrouping};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};

@@ -116,8 +116,8 @@ impl Planner {
     }
 }
 
-/// The alternatives of a long OR, with those over the same columns as one; `None` if they are still too many. This changes their
-/// order, so none may rely on another to keep it from failing.
+/// The alternatives of a long OR, with those over the same columns as one; `None` if they are still too many. This
+/// changes their order, so none may rely on another to keep it from failing.
 fn group_by_columns(alternatives: &[Expr]) -> Option<Vec<Expr>> {
     let mut groups: BTreeMap<BTreeSet<ColId>, Vec<Expr>> = BTreeMap::new();
     for alternative in alternatives {

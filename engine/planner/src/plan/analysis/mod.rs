@@ -1,8 +1,8 @@
 //! Properties of expressions and trees.
 //!
 //! ```text
-//!   meaning   collation.rs   equality.rs   implication.rs   pattern.rs (its prefix)   safety.rs (where it may be evaluated)
-//!             volatility.rs
+//!   meaning   collation.rs   equality.rs   implication.rs   pattern.rs (its prefix)
+//!             safety.rs (where it may be evaluated)   volatility.rs
 //!   size      copy.rs (the memory of copies)   height.rs (the stack that a plan needs)
 //! ```
 
