@@ -24,7 +24,7 @@ use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost;
 use crate::plan::logical::{ColId, Rel, columns_of};
 use crate::plan::walk::inputs_and_exprs_mut;
-use crate::plan::{Expr, JoinKind, TableFunction};
+use crate::plan::{Expr, JoinKind, NodeKind, TableFunction};
 use quorate_types::error::{Error, Result};
 use quorate_types::stack::recurse_metered;
 use quorate_types::{Type, Value};
@@ -38,6 +38,8 @@ const MAX_RELATIONS_PER_LEAF: usize = 256;
 /// The factor on the cost of a run. Unlike a look-up in a table, this join cannot switch to hashing if its estimate is
 /// wrong.
 const RISK_FACTOR: f64 = 1.5;
+/// Maximum cost of a run, as a share of that of the whole leaf.
+const MAX_RUN_SHARE: f64 = 0.5;
 
 /// A leaf that is planned for one row of the other side.
 pub(super) struct ParameterizedLeaf {
@@ -118,7 +120,14 @@ impl Planner {
             self.init.truncate(init_plans);
             return Ok(None);
         }
-        let each = RISK_FACTOR * (run_startup_cost(&built.node) + cost::node_cost(&built.node, 1.0).all);
+
+        // A run that finds no row is not cut short by its limit. One that reads most of the leaf is no look-up.
+        let uncut = if let NodeKind::Limit { input, .. } = &built.node.kind { input } else { &built.node };
+        let run = cost::node_cost(uncut, 1.0).all;
+        if leaf.plain.as_ref().is_none_or(|plain| run > MAX_RUN_SHARE * plain.cost.all) {
+            return Ok(None);
+        }
+        let each = RISK_FACTOR * (run_startup_cost(&built.node) + run);
         Ok(Some((ParameterizedLeaf { rel, built, parameters, on, rules }, each)))
     }
 
