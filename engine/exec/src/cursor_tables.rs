@@ -69,18 +69,18 @@ fn reachable_scans<'p>(plan: &'p Plan, env: Option<&Env>) -> Vec<&'p Scan> {
                     continue;
                 }
             }
-            (NodeKind::Filter { predicate, .. }, _)
-                if !predicate.any(&mut |part| matches!(part, Expr::Column { .. })) =>
-            {
-                if env.is_none_or(|env| value_at_start(predicate, env).is_some_and(|value| !value.is_true())) {
-                    continue;
-                }
-            }
+            (NodeKind::Filter { predicate, .. }, _) if is_closed_gate(predicate, env) => continue,
             _ => {}
         }
         open.extend(node.inputs());
     }
     scans
+}
+
+/// Whether a filter reads no row, and fails with the parameters of `env`. Without `env`, each such filter counts.
+fn is_closed_gate(predicate: &Expr, env: Option<&Env>) -> bool {
+    !predicate.any(&mut |part| matches!(part, Expr::Column { .. }))
+        && env.is_none_or(|env| value_at_start(predicate, env).is_some_and(|value| !value.is_true()))
 }
 
 /// The value of an expression that reads no row, if the parameters decide it. An error is left to the run of the query.

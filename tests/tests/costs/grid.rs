@@ -56,7 +56,7 @@ async fn rows(client: &Client, sql: &str) -> Vec<String> {
         _ => None,
     };
     let mut rows = Vec::from_iter(messages.iter().filter_map(text));
-    rows.sort();
+    rows.sort_unstable();
     rows
 }
 
