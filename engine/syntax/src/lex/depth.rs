@@ -22,9 +22,9 @@ pub(crate) const MAX_NESTING_DEPTH: usize = 1_000;
 const MAX_CHAIN_DEPTH: usize = 10_000;
 /// A statement inside another counts as this many links, for the stack that it needs.
 const SUBSTATEMENT_CHAIN_DEPTH: usize = 8;
-/// sqlparser goes one level down for each join of `a JOIN b JOIN c ON p ON q`. Without optimization, such a level takes
-/// the stack of this many more links.
-const EXTRA_LINKS_PER_JOIN: usize = if cfg!(debug_assertions) { 2 } else { 0 };
+/// sqlparser goes one level down for each join of `a JOIN b JOIN c ON p ON q`, and for each NOT of `NOT NOT p`. Without
+/// optimization, such a level takes the stack of this many more links.
+const EXTRA_LINKS_PER_DESCENT: usize = if cfg!(debug_assertions) { 3 } else { 0 };
 /// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
 const PARSER_CALLS_PER_LEVEL: usize = 5;
 
@@ -38,8 +38,8 @@ pub fn max_stack_allowance() -> StackAllowance {
 pub(crate) struct NestingDepth {
     nested: usize,
     linked: usize,
-    /// The joins of the whole statement.
-    joins: usize,
+    /// The links that may each be a level of sqlparser's recursion.
+    descents: usize,
 }
 
 impl NestingDepth {
@@ -47,7 +47,7 @@ impl NestingDepth {
     pub(crate) fn of(tokens: &[TokenWithSpan]) -> Result<NestingDepth> {
         let mut levels = vec![NestingLevelCounts::default()];
         let mut relations = 0;
-        let mut joins = 0;
+        let mut descents = 0;
         for token in tokens {
             match &token.token {
                 Token::LParen => levels.push(NestingLevelCounts::default()),
@@ -64,7 +64,8 @@ impl NestingDepth {
                     close(&mut levels);
                 }
                 other => {
-                    joins += usize::from(matches!(other, Token::Word(word) if word.keyword == Keyword::JOIN));
+                    let keyword = if let Token::Word(word) = other { word.keyword } else { Keyword::NoKeyword };
+                    descents += usize::from(matches!(keyword, Keyword::JOIN | Keyword::NOT));
                     if let Some(level) = levels.last_mut() {
                         relations += level.take(other);
                     }
@@ -85,7 +86,7 @@ impl NestingDepth {
         if depth.linked > MAX_CHAIN_DEPTH {
             return Err(nesting_limit_error("operators, joins and queries", MAX_CHAIN_DEPTH));
         }
-        Ok(NestingDepth { joins, ..depth })
+        Ok(NestingDepth { descents: descents.min(depth.linked), ..depth })
     }
 
     /// The greater of both counts.
@@ -95,7 +96,7 @@ impl NestingDepth {
 
     /// The stack for the statement's trees.
     pub(crate) fn stack_allowance(self) -> StackAllowance {
-        StackAllowance::new(self.nested, self.linked + EXTRA_LINKS_PER_JOIN * self.joins)
+        StackAllowance::new(self.nested, self.linked + EXTRA_LINKS_PER_DESCENT * self.descents)
     }
 
     /// The recursion limit for sqlparser.

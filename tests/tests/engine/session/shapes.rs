@@ -179,6 +179,15 @@ fn small_shapes_are_valid() {
 }
 
 #[test]
+fn a_chain_of_negations_gets_its_stack() {
+    on_bench(|mut bench| async move {
+        let answer = bench.run(&Shape { text: "select «not »true as p", error: None }.at_size(300), 0).await;
+        assert_eq!(answer.unwrap(), "p\nt\nSELECT 1\n");
+        bench
+    });
+}
+
+#[test]
 fn deep_expressions_of_the_catalog_are_shown() {
     on_bench(|mut bench| async move {
         let text = "alter table t add constraint deep check («not (»a > 0«)»);; create publication $s for table t where («not (»a > 0«)»);;
