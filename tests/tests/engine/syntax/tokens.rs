@@ -61,8 +61,8 @@ fn what_stands_inside_counts_and_what_stands_beside_does_not() {
     check("select (a + b) + c", 1, 3);
     check("select a + b = c and d = e or f", 0, 5);
     check("select case when a then (b) when c then (d) end", 2, 1);
-    // Without optimization, each join gets the stack of two more links.
-    check("select 1 from a join b on (x = y) join c on (y = z), d", 1, if cfg!(debug_assertions) { 9 } else { 5 });
+    // Without optimization, each join gets the stack of three more links.
+    check("select 1 from a join b on (x = y) join c on (y = z), d", 1, if cfg!(debug_assertions) { 11 } else { 5 });
     check("select a is distinct from b is distinct from c", 0, 5);
     check("select (select 1 as end) + (2)", 1, 3);
     check("insert into t values (1, 2), (3, 4), (5, 6)", 1, 1);
