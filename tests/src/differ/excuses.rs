@@ -1,7 +1,7 @@
 //! The acceptable differences between two answers to a statement, each with its reason.
 //!
 //! Quorate's own plans may differ in little: in which of several equal values they show, and in which errors of values
-//! they meet. SQL leaves open whether a condition meets a row that another condition removes, so [`OPEN_ERRORS`] may
+//! they meet. SQL leaves open whether a condition meets a row that another condition removes, so `OPEN_ERRORS` may
 //! come and go. The generator writes a division, a cast of a text to a number and a search in an array only behind a
 //! guard that every plan must respect, so their errors have no excuse. Neither has a timeout of Quorate.
 
