@@ -64,7 +64,8 @@ pub const VALUES: &[Rule] = &[
     ("float8", "abs({float8})"), ("float8", "{float4}::float8"), ("float8", "{float4} + {float8}"),
     ("float4", "{float4} + {float4}"), ("float4", "{float4} * {float4}"), ("float4", "{int4}::float4"), ("float4", "- {float4}"),
     // Expressions that fail without their guard.
-    ("int4", "CASE WHEN {column int4} <> 0 THEN 100 / {=} END"), ("int4", "CASE WHEN {column int4} = 0 THEN 0 ELSE 7 % {=} END"),
+    ("int4", "CASE WHEN {column int4} <> 0 THEN 100 / {=} END"),
+    ("int4", "CASE WHEN {column int4} = 0 THEN 0 ELSE 7 % {=} END"),
     ("bool", "CASE WHEN {column int4} <> 0 THEN 6 / {=} > {int4} ELSE {bool} END"),
     ("bool", "CASE WHEN {column int4} <> 0 THEN 6 / {=} IN ({query int4}) END"),
     ("int4", "CASE WHEN {column int4} <> 0 THEN (SELECT count(*)::int4 FROM t0 WHERE t0.id < 6 / {=}) END"),

@@ -135,7 +135,8 @@ impl Cursor {
 
     /// Moves among the fetched rows; returns the number of rows that it has passed or landed on.
     fn move_position(&mut self, direction: FetchDirection) -> u64 {
-        let (before, count) = (self.position, self.portal.row_count() as i64);
+        let before = self.position;
+        let count = self.portal.row_count() as i64;
         self.position = match direction {
             FetchDirection::Rows(rows) | FetchDirection::Relative(rows) => before.saturating_add(rows),
             FetchDirection::Absolute(row) if row < 0 => row + count + 1,

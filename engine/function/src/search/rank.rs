@@ -30,7 +30,8 @@ impl<'v> RankArguments<'v> {
             Value::Array(given) => (weights(given.values())?, 1),
             _ => (DEFAULT_WEIGHTS, 0),
         };
-        let (words, query) = (lexemes(call.arg(at)).collect(), call.text_query(at + 1)?);
+        let words = lexemes(call.arg(at)).collect();
+        let query = call.text_query(at + 1)?;
         Ok(RankArguments { weights, words, query, normalization: call.int(at + 2) })
     }
 

@@ -94,8 +94,8 @@ impl Planner {
         let mut below = Requirements {
             columns: &Requirements::columns(want.columns.clone()).with_columns_of(here).columns - own,
             order: self.order_of_originals(&want.order, &|id| definition_of(id, columns).cloned()),
-            limit: want.limit.clone().filter(|_| here.is_empty()),
-            expected: want.expected.filter(|_| here.is_empty() || self.nearest_sort(&want.order).is_some()),
+            limit: if here.is_empty() { want.limit.clone() } else { None },
+            expected: if here.is_empty() || self.nearest_sort(&want.order).is_some() { want.expected } else { None },
             skipped: want.skipped,
             saving: want.saving,
         };

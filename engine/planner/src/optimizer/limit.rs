@@ -41,7 +41,8 @@ impl Planner {
         let (down, conjuncts): (Vec<Expr>, Vec<Expr>) =
             conjuncts.into_iter().partition(|it| is_policy && it.is_leakproof() && !has_subquery(it));
         let most = match is_fence {
-            true => want.limit.clone().filter(|_| conjuncts.is_empty() && (want.order.is_empty() || is_policy)),
+            true if conjuncts.is_empty() && (want.order.is_empty() || is_policy) => want.limit.clone(),
+            true => None,
             // The number of rows that tie with the last one is not known in advance.
             false => limit_plus_offset(&limit, &offset).filter(|_| ties.is_empty()),
         };

@@ -37,7 +37,7 @@ impl Planner {
             return None;
         }
         let expected = Some(self.first_rows_before_filter(want, conjuncts)?);
-        let limit = want.limit.clone().filter(|_| conjuncts == 0 && own_keys == want.order.len());
+        let limit = if conjuncts == 0 && own_keys == want.order.len() { want.limit.clone() } else { None };
         Some(Requirements { order: want.order.clone(), limit, expected, ..Requirements::default() })
     }
 

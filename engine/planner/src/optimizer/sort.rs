@@ -45,7 +45,7 @@ impl Planner {
         // The first rows in another order may be any rows of this one.
         let fits =
             want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfies_order(order, &want.order));
-        let mut limit = want.limit.clone().filter(|_| fits);
+        let mut limit = if fits { want.limit.clone() } else { None };
         // A vector index may give the rows, or a page of them.
         let ranked = limit
             .as_ref()
@@ -71,7 +71,7 @@ impl Planner {
             None => Requirements {
                 columns,
                 order: order.clone().unwrap_or_default(),
-                limit: limit.clone().filter(|_| order.is_some() && has_all_keys),
+                limit: if order.is_some() && has_all_keys { limit.clone() } else { None },
                 expected: first.or(want.expected.filter(|_| fits && order.is_some())),
                 skipped: want.skipped,
                 saving: want.saving,

@@ -217,7 +217,7 @@ impl Planner {
             Requirements { order, expected, saving: want.saving, ..Requirements::columns(&needed - &right_set) };
         let mut left = self.build(left, down, &below)?;
         let depends = left.layout.iter().any(|id| free.contains(id));
-        let first = expected.filter(|_| can_stop_early(&left.order, want));
+        let first = if can_stop_early(&left.order, want) { expected } else { None };
         let runs = first.map_or(left.node.rows, |first| first.min(left.node.rows));
         let copy = (depends && self.can_share_runs(&right, runs)).then(|| right.clone());
         if depends {

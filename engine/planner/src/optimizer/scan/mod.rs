@@ -197,7 +197,7 @@ impl Planner {
             });
         }
         let ordered = access::common_prefix_length(&path.order, &want.order) > 0;
-        let limit = limit.filter(|_| access::satisfies_order(&path.order, &want.order));
+        let limit = if access::satisfies_order(&path.order, &want.order) { limit } else { None };
         let rows = path.passing.max(1.0);
         let types = places.iter().map(|place| columns[*place].ty.clone()).collect();
         let shown = (alias != table.name).then_some(alias);
