@@ -11,7 +11,7 @@
 //!  TooLarge          one key or value does not fit into a proposal                                    54000
 //!  TooManyRanges     the writes lie in too many ranges                                                54000
 //!  OutOfMemory       open transactions have written more than the node has memory for                 53200
-//!   DiskFull          the disk has no room for writes that spill from memory                           53100
+//!   DiskFull          no room for the writes, on the replicas or for a spill; nothing was committed    53100
 //!  ReadOnly          a write in a read-only transaction                                               25006
 //!  Finished          the transaction has ended already: a fault of the caller
 //!  Stopped           this node's store stopped; the text says why
@@ -80,7 +80,7 @@ pub enum Error {
         /// Bytes allowed.
         limit: u64,
     },
-    /// The writes of a large transaction did not fit on this node's disk (SQLSTATE 53100).
+    /// The disks of the replicas are full, or a large transaction cannot spill its writes (SQLSTATE 53100).
     #[error("{0}")]
     DiskFull(String),
     /// A write in a transaction that was begun read-only (SQLSTATE 25006).

@@ -17,7 +17,7 @@
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
 //!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps, Progress
-//!   7         0.6.0 and later       IndexOids
+//!   7         0.6.0 and later       IndexOids, Outages
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -144,6 +144,9 @@ pub enum Feature {
     Progress,
     /// Indexes that keep their OID when their entries are written anew under another id.
     IndexOids,
+    /// Probes with the free space and wall clock of a node, the oracle's steps of the wall clock, and gateways that
+    /// announce the end of their old transactions.
+    Outages,
 }
 
 impl Feature {
@@ -197,7 +200,7 @@ impl Feature {
             | Feature::StatisticsObjects
             | Feature::RowStamps
             | Feature::Progress => 6,
-            Feature::IndexOids => 7,
+            Feature::IndexOids | Feature::Outages => 7,
         }
     }
 }

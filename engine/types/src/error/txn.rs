@@ -42,9 +42,12 @@ impl From<TxnError> for Error {
                     "Write or lock fewer rows in one transaction, or start the node with a larger \
                      --max-memory or --txn-memory.",
                 ),
-            TxnError::DiskFull(_) => Error::new(SqlState::DISK_FULL, "the transaction writes too much")
+            TxnError::DiskFull(_) => Error::new(SqlState::DISK_FULL, "could not write because a disk is full")
                 .with_detail(format!("{error}."))
-                .with_hint("Write fewer rows in one transaction, or free some space."),
+                .with_hint(
+                    "Enlarge the disk, write fewer rows, or free space with DROP TABLE or TRUNCATE. That space is \
+                     freed after the retention, which SELECT quorate.set_cluster_setting('retention', '20s') shortens.",
+                ),
             TxnError::ReadOnly => {
                 Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, "cannot write in a read-only transaction")
             }
