@@ -8,6 +8,7 @@ use crate::TxnAge;
 use crate::api::{Read, Request, TxnMeta};
 use crate::mvcc::piece;
 use crate::usage::reported_copy_reads;
+use quorate_sort::IndirectSort;
 use quorate_storage::{NodeId, Span};
 use std::collections::BTreeMap;
 
@@ -63,7 +64,11 @@ impl RangeFootprint {
 pub(crate) struct FootprintSampler {
     /// One transaction in 2 to the power of this is sampled.
     rarity: u32,
-    footprints: BTreeMap<TxnAge, RangeFootprint>,
+    /// Each with the number of the request with which it arrived. Ages give no order in time: while nothing is written,
+    /// all transactions have one read ID, and sort by their gateways.
+    footprints: BTreeMap<TxnAge, (u64, RangeFootprint)>,
+    /// The number of sampled requests.
+    requests: u64,
     /// The sum of their sizes.
     size: usize,
 }
@@ -78,7 +83,8 @@ impl FootprintSampler {
         if !is_txn_sampled(meta.start, self.rarity) {
             return;
         }
-        let footprint = self.footprints.entry(meta.start).or_default();
+        self.requests += 1;
+        let (_, footprint) = self.footprints.entry(meta.start).or_insert((self.requests, RangeFootprint::default()));
         footprint.gateway = NodeId(meta.attempt.gateway);
         self.size -= footprint.size();
         footprint.add(request);
@@ -86,7 +92,7 @@ impl FootprintSampler {
         if self.footprints.len() >= MAX_SAMPLE_TXNS_AND_KEYS.0 || self.size >= MAX_SAMPLE_TXNS_AND_KEYS.1 {
             self.rarity += 1;
             self.footprints.retain(|start, _| is_txn_sampled(*start, self.rarity));
-            self.size = self.footprints.values().map(RangeFootprint::size).sum();
+            self.size = self.footprints.values().map(|(_, footprint)| footprint.size()).sum();
         }
     }
 
@@ -94,9 +100,11 @@ impl FootprintSampler {
         self.footprints.len()
     }
 
-    /// The transactions, oldest first.
+    /// The transactions, in the order of their arrival.
     pub(crate) fn finish(self) -> Vec<RangeFootprint> {
-        self.footprints.into_values().collect()
+        let mut footprints = Vec::from_iter(self.footprints.into_values());
+        footprints.indirect_sort_by_key(|(arrival, _)| *arrival);
+        footprints.into_iter().map(|(_, footprint)| footprint).collect()
     }
 }
 
@@ -137,7 +145,7 @@ mod tests {
     fn sample(transactions: u64, reads: u64) -> Vec<RangeFootprint> {
         let mut sampler = FootprintSampler::default();
         for counter in 0..transactions {
-            let attempt = Attempt { counter, gateway: 1, ..Attempt::default() };
+            let attempt = Attempt { counter, gateway: counter % 3, ..Attempt::default() };
             let meta = TxnMeta { attempt, start: TxnAge { read_id: TxnId(1), first: attempt }, read_id: TxnId(1) };
             for key in 0..reads {
                 let reads = vec![Read::Get { key: key.to_be_bytes().into() }];
@@ -145,6 +153,11 @@ mod tests {
             }
         }
         sampler.finish()
+    }
+
+    #[test]
+    fn transactions_with_one_read_id_keep_the_order_of_their_arrival() {
+        assert_eq!(Vec::from_iter(sample(6, 2).iter().map(|it| it.gateway.0)), [0, 1, 2, 0, 1, 2]);
     }
 
     #[test]

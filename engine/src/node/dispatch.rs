@@ -1,7 +1,7 @@
 //! Dispatches incoming messages: Raft envelopes to the store, calls to the transaction layer, snapshots.
 
 use super::health::lagging::MSG_LAGGING_VOTERS;
-use super::health::prober::{HealthProber, MSG_HEALTH_PROBE};
+use super::health::prober::{HealthProber, MSG_HEALTH_PROBE, MSG_MACHINE_PROBE};
 use super::health::warnings::ForeignClusterDial;
 use super::health::work::WorkCounters;
 use super::membership::gate::{MSG_POSITION_GREETING, MSG_RAFT_HIGH_PRIORITY, MSG_RAFT_LOW_PRIORITY, RaftTrafficGate};
@@ -214,8 +214,8 @@ impl Handler for Dispatcher {
         if message.kind == MSG_POSITION_GREETING {
             return self.gate.answer_greeting(NodeId(from.0), &message.payload).unwrap_or_default();
         }
-        if message.kind == MSG_HEALTH_PROBE {
-            return self.prober.answer_probe(NodeId(from.0), &message.payload);
+        if matches!(message.kind, MSG_HEALTH_PROBE | MSG_MACHINE_PROBE) {
+            return self.prober.answer_probe(NodeId(from.0), &message);
         }
         if message.kind == MSG_MAX_KNOWN_VERSION {
             return codec::encode(&self.store.version().newest_supported()).into();

@@ -49,7 +49,7 @@ mod upkeep;
 pub use health::census::Outage;
 pub use health::metrics::Metrics;
 #[doc(hidden)]
-pub use health::{Health, Voters};
+pub use health::{Health, StatusWarnings, Voters};
 pub use membership::TokenStatus;
 #[doc(hidden)]
 pub use membership::forming::Forming;
@@ -120,6 +120,7 @@ pub(crate) struct NodeInner {
     pub(crate) members: Arc<MemberCache>,
     gate: Arc<membership::gate::RaftTrafficGate>,
     prober: Arc<health::prober::HealthProber>,
+    machines: Arc<health::machines::MachineStates>,
     faults: Arc<faults::NodeFaults>,
     /// The values that this node was started with.
     own_settings: ClusterSettings,

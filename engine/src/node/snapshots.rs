@@ -4,7 +4,11 @@
 //! Reading and gathering touch the disk, so they run on the blocking pool; the receiver's flow control paces them chunk
 //! by chunk. A node receives only a few snapshots at a time. Others are refused at once and sent again later: an unread
 //! stream would use up the connection's flow-control window for all other traffic.
+//!
+//! A snapshot that would make the disk full is declined as soon as that shows. Small ones are always taken: a full node
+//! that has missed a DROP gets its space back only through the snapshots of the emptied ranges.
 
+use super::health::machines::{DiskRoom, MachineStates};
 use bytes::Bytes;
 use quorate_net::runtime::Runtime;
 use quorate_net::{ChunkSource, ChunkStream, NetError, PeerId, Transport};
@@ -22,6 +26,8 @@ pub(crate) const MSG_RAFT_SNAPSHOT: u16 = 0x0101;
 pub(super) const MAX_INCOMING_SNAPSHOTS: usize = 2;
 /// Maximum bytes of one snapshot on a node without a disk.
 const MAX_IN_MEMORY_SNAPSHOT_BYTES: usize = 2 << 30;
+/// Snapshots of up to this many bytes are taken even on a full disk.
+const MAX_SMALL_SNAPSHOT_BYTES: u64 = 256 << 10;
 /// The pause before a snapshot is retried for which the receiver had no space. It may never fit.
 const NO_SPACE_RETRY_PAUSE: Duration = Duration::from_secs(30);
 /// The pause before a snapshot is retried for which the receiver was too busy.
@@ -128,6 +134,7 @@ pub(crate) struct SnapshotReceiver {
     store: StoreHandle,
     /// The disk space in which snapshots are gathered; without it they are gathered in memory.
     scratch: Option<Arc<ScratchDirectory>>,
+    machines: Arc<MachineStates>,
     runtime: Runtime,
     /// One permit for each snapshot until it is in the engine.
     places: Arc<Semaphore>,
@@ -137,9 +144,10 @@ impl SnapshotReceiver {
     pub(crate) fn new(
         store: StoreHandle,
         scratch: Option<Arc<ScratchDirectory>>,
+        machines: Arc<MachineStates>,
         runtime: Runtime,
     ) -> SnapshotReceiver {
-        SnapshotReceiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MAX_INCOMING_SNAPSHOTS)) }
+        SnapshotReceiver { store, scratch, machines, runtime, places: Arc::new(Semaphore::new(MAX_INCOMING_SNAPSHOTS)) }
     }
 
     /// Gathers a snapshot from a peer and gives it to the store. Returns the answer for the sender.
@@ -173,7 +181,15 @@ impl SnapshotReceiver {
             Ok(spool) => SnapshotWriter::new(limit, spool),
             Err(error) => return Ok(SnapshotAssemblyOutcome::NoRoom(error.to_string())),
         };
+        let disk_before = self.machines.own_disk();
+        let mut received = 0;
         while let Some(chunk) = chunks.next().await.map_err(|error| error.to_string())? {
+            // Clients and another snapshot may have taken space meanwhile.
+            received += chunk.len() as u64;
+            let room = disk_before.room_for(received).max(self.machines.own_disk().room_for(0));
+            if room == DiskRoom::None && received > MAX_SMALL_SNAPSHOT_BYTES {
+                return Ok(SnapshotAssemblyOutcome::NoRoom("it would fill the disk".to_owned()));
+            }
             let begins = writer.header().is_none();
             let pushed;
             (writer, pushed) = run_blocking(&self.runtime, move || {
@@ -219,6 +235,8 @@ pub const RAFT: u16 = 0x0102;
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::node::health::machines::DiskReport;
+    use crate::node::upkeep::space::FreeSpaceLevel;
     use quorate_net::ChunkList;
     use quorate_storage::engine::MemoryEngine;
     use quorate_storage::log::MemoryLog;
@@ -226,7 +244,7 @@ mod tests {
     use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
 
     #[tokio::test]
-    async fn a_snapshot_that_the_store_has_taken_keeps_its_place() {
+    async fn a_full_disk_takes_only_a_small_snapshot_which_keeps_its_place() {
         let (engine, log) = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
         let mut opened = Store::open(NodeId(1), engine.clone(), log, StoreSettings::default()).unwrap();
         let member = |id| ReplicaDescriptor { node: NodeId(id), replica: ReplicaId(id), role: ReplicaRole::Voter };
@@ -245,11 +263,17 @@ mod tests {
 
         let directory = tempfile::tempdir().unwrap();
         let scratch = ScratchDirectory::open(directory.path().join("scratch")).unwrap();
-        let receiver = SnapshotReceiver::new(opened.handle, Some(Arc::new(scratch)), Runtime::seeded(1));
+        let machines = Arc::new(MachineStates::new(NodeId(1), Runtime::seeded(1)));
+        let receiver =
+            SnapshotReceiver::new(opened.handle, Some(Arc::new(scratch)), machines.clone(), Runtime::seeded(1));
         let mut inbox = opened.inbox;
         let mut torn = ChunkList::from_iter([Bytes::from(vec![0; 100])]);
         assert_eq!(receiver.receive(PeerId(2), &mut torn).await, b"damaged"[..]);
         assert_eq!(receiver.places.available_permits(), MAX_INCOMING_SNAPSHOTS);
+        let full = DiskReport { level: FreeSpaceLevel::Full, capacity: 1 << 30, available: 1 << 20, reserve: 1 << 26 };
+        machines.set_own_disk(full);
+        let mut large = ChunkList::from_iter([Bytes::from(vec![0; 1 << 20])]);
+        assert_eq!(receiver.receive(PeerId(2), &mut large).await, REPLY_NO_SPACE);
         let taking = async {
             loop {
                 inbox.ready().await;

@@ -8,7 +8,7 @@ use super::query::{NamedRow, PageBuilder};
 use maud::{Markup, html};
 
 pub(super) const NODES_SQL: &str = "SELECT * FROM quorate.nodes ORDER BY node_id";
-pub(super) const NODE_WARNINGS_SQL: &str = "SELECT message FROM quorate.warnings WHERE kind IN ('node', 'link')";
+const NODE_WARNINGS_SQL: &str = "SELECT message FROM quorate.warnings WHERE kind IN ('node', 'link')";
 const LATEST_METRICS_SQL: &str = "SELECT DISTINCT ON (node_id) *
 FROM quorate.metrics
 WHERE time > now() - interval '1 minute'

@@ -7,12 +7,13 @@ use super::parts::{badge, card, format_age};
 use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use super::{nodes, ranges};
 use crate::http::logins::ConsoleLogin;
-use crate::node::{Health, Node};
+use crate::node::{Health, Node, StatusWarnings};
 use maud::{Markup, html};
 use quorate_planner::catalog::{ActingRole, DatabaseId};
 
 const REPLICATION_FACTOR_SQL: &str =
     "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
+const WARNINGS_SQL: &str = "SELECT kind, message FROM quorate.warnings";
 const NEWEST_BACKUP_SQL: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
 
 /// Title, column of `quorate.metrics`, unit, and how the nodes add up.
@@ -28,7 +29,7 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let ranges = page.query(ranges::REPLICA_PLACEMENT_SQL, &[]).await;
     let factor = page.query(REPLICATION_FACTOR_SQL, &[]).await.first().map_or(3, |row| row.int("factor"));
     let damaged = page.query(Health::DAMAGED, &[]).await;
-    let ailments = page.query(nodes::NODE_WARNINGS_SQL, &[]).await;
+    let warnings = page.query(WARNINGS_SQL, &[]).await;
     let backup = page.query(NEWEST_BACKUP_SQL, &[]).await;
     let samples = MetricSamples::read(page, 900).await;
     let events = page.query(EVENTS_SQL, &[]).await;
@@ -36,7 +37,7 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
         Some(age) => format!(" The newest backup is {} old.", format_age(age)),
         None => " There is no backup.".to_owned(),
     });
-    let (state, sentences) = health_summary(&nodes, &ranges, &damaged, &ailments, factor);
+    let (state, sentences) = health_summary(&nodes, &ranges, &damaged, &warnings, factor);
     html! {
         (status_banner(state, &(sentences + &backup.unwrap_or_default())))
         @if samples.query.error().is_none() {
@@ -56,7 +57,7 @@ fn health_summary(
     nodes: &ConsoleQuery,
     ranges: &ConsoleQuery,
     damaged: &ConsoleQuery,
-    ailments: &ConsoleQuery,
+    warnings: &ConsoleQuery,
     factor: i64,
 ) -> (&'static str, String) {
     let members: Vec<_> =
@@ -77,16 +78,16 @@ fn health_summary(
     });
     let damaged = damaged.rows().map(|row| row.int("node_id").unsigned_abs()).collect();
     let health = Health { damaged, ..Health::of(&members, placed, usize::try_from(factor).unwrap_or(3)) };
-    let unknown = ailments.error().map(|error| format!(" Sick nodes would not be shown: {}.", error.message()));
-    let ailments: Vec<String> = ailments.rows().map(|row| row.text("message")).collect();
-    let state = if health.is_healthy() && ailments.is_empty() {
-        "ok"
-    } else if health.without_majority == 0 {
-        "warn"
-    } else {
+    let unknown = warnings.error().map(|error| format!(" Warnings would not be shown: {}.", error.message()));
+    let warnings = StatusWarnings::from_iter(warnings.rows().map(|row| (row.text("kind"), row.text("message"))));
+    let state = if health.without_majority > 0 || warnings.refuses_writes() {
         "bad"
+    } else if health.is_healthy() && warnings.is_empty() {
+        "ok"
+    } else {
+        "warn"
     };
-    (state, health.sentence_with(&ailments) + &unknown.unwrap_or_default())
+    (state, health.sentence_with_warnings(&warnings) + &unknown.unwrap_or_default())
 }
 
 /// The first sentence stands out.

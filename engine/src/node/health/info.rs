@@ -217,7 +217,7 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn warnings(&self) -> Result<Vec<ClusterWarning>> {
-        self.find_warnings().await
+        Ok(self.find_warnings().await)
     }
 
     async fn shared_secret(&self) -> Result<[u8; 32]> {

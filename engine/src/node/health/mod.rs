@@ -6,13 +6,15 @@
 //! |---|---|
 //! | `vitals.rs` | a node's report of its pauses, its disk and its links |
 //! | `prober.rs` | exchanges those reports, and routes around cut links |
-//! | `diagnosis.rs` | finds the sick nodes and the cut links in them (pure) |
+//! | `machines.rs` | the free space and the wall clock of each live node, which the probes also carry |
+//! | `diagnosis.rs` | finds the sick nodes and the cut links in the reports (pure) |
 //! | `diagnosis_reporting.rs` | tells operators and sessions of the diagnosis |
 //! | `census.rs` | all ranges and nodes, with a quorum and without one |
 //! | `info.rs` | the cluster as SQL sessions see it |
 //! | `lagging.rs` | voters that do not keep up with their leaders |
 //! | `catch_up.rs` | whether a started node carries its replicas again, for rollouts |
 //! | `warnings.rs` | conditions that need an operator |
+//! | `unfinished.rs` | the warnings of invalid indexes and forgotten prepared transactions |
 //! | `metrics.rs` | the node's metrics, in the OpenMetrics format |
 //! | `work.rs` | counts of requests, messages and entries, and the CPU time of threads |
 //! | `monitor.rs` | samples of metrics and heat, and questions to other nodes |
@@ -28,9 +30,11 @@ mod diagnosis;
 pub(super) mod diagnosis_reporting;
 mod info;
 pub(super) mod lagging;
+pub(super) mod machines;
 pub(super) mod metrics;
 pub(super) mod monitor;
 pub(super) mod prober;
+mod unfinished;
 mod vitals;
 pub(super) mod warnings;
 pub(super) mod work;
@@ -77,6 +81,56 @@ pub struct Health {
     pub tolerated: usize,
 }
 
+/// The messages of `quorate.warnings`, by their effect on the verdict. It is collected from pairs of kind and message.
+#[derive(Clone, Debug, Default)]
+pub struct StatusWarnings {
+    /// Writes are refused.
+    refusals: Vec<String>,
+    /// Sick nodes and cut links.
+    ailments: Vec<String>,
+    /// These leave the verdict alone, since scripts wait for the word "Healthy".
+    others: Vec<String>,
+}
+
+impl StatusWarnings {
+    /// Whether some writes are refused because disks are full.
+    #[must_use]
+    pub fn refuses_writes(&self) -> bool {
+        !self.refusals.is_empty()
+    }
+
+    /// Whether a cluster with these warnings can be healthy.
+    #[must_use]
+    pub fn allow_healthy(&self) -> bool {
+        self.refusals.is_empty() && self.ailments.is_empty()
+    }
+
+    /// Whether there is no warning.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.messages().next().is_none()
+    }
+
+    /// All messages, the gravest first.
+    pub fn messages(&self) -> impl Iterator<Item = &str> {
+        self.refusals.iter().chain(&self.ailments).chain(&self.others).map(String::as_str)
+    }
+}
+
+impl FromIterator<(String, String)> for StatusWarnings {
+    fn from_iter<I: IntoIterator<Item = (String, String)>>(rows: I) -> StatusWarnings {
+        let mut warnings = StatusWarnings::default();
+        for (kind, message) in rows {
+            match kind.as_str() {
+                "writes" => warnings.refusals.push(message),
+                "node" | "link" => warnings.ailments.push(message),
+                _ => warnings.others.push(message),
+            }
+        }
+        warnings
+    }
+}
+
 impl Health {
     /// The query for [`Health::damaged`].
     pub const DAMAGED: &str =
@@ -117,6 +171,18 @@ impl Health {
     /// Like [`Health::sentence`], for a cluster with these sick nodes and cut links.
     #[must_use]
     pub fn sentence_with(&self, ailments: &[String]) -> String {
+        self.verdict(&StatusWarnings { ailments: ailments.to_vec(), ..StatusWarnings::default() })
+    }
+
+    /// Like [`Health::sentence`], with all warnings.
+    #[must_use]
+    pub fn sentence_with_warnings(&self, warnings: &StatusWarnings) -> String {
+        let others = warnings.others.iter().map(|warning| format!(" Warning: {warning}."));
+        std::iter::once(self.verdict(warnings)).chain(others).collect()
+    }
+
+    /// The verdict and the facts, with the warnings that bear on the verdict.
+    fn verdict(&self, warnings: &StatusWarnings) -> String {
         let Health { nodes, live, ranges, under_replicated, without_majority, voters, .. } = self;
         let mut facts = format!("{live} of {nodes} nodes are up, {ranges} ranges.");
         if !self.down.is_empty() {
@@ -129,14 +195,17 @@ impl Health {
             let nodes = self.damaged.iter().map(u64::to_string).collect::<Vec<_>>().join(", node ");
             facts += &format!(" Damaged files on node {nodes}; see quorate.scrubs.");
         }
-        facts.extend(ailments.iter().map(|ailment| format!(" Warning: {ailment}.")));
+        facts.extend(warnings.refusals.iter().chain(&warnings.ailments).map(|warning| format!(" Warning: {warning}.")));
         if *without_majority > 0 {
             return format!(
                 "Not available in part. {facts} {without_majority} ranges have no majority of sound replicas. \
                  If the missing nodes are lost for good, see: quorate cluster recover --help."
             );
         }
-        if self.is_healthy() && ailments.is_empty() {
+        if warnings.refuses_writes() {
+            return format!("Not available for writes. {facts}");
+        }
+        if self.is_healthy() && warnings.allow_healthy() {
             return format!("Healthy. {facts} {}", self.redundancy());
         }
         if *under_replicated > 0 {

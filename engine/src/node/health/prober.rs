@@ -7,17 +7,21 @@
 //! A round probes a few peers in turn, and all of them while some node has symptoms. The pause between two rounds is random, since a
 //! fixed one could fall into step with the pauses of a process. How late it ends is this node's own sample.
 //!
+//! Since `Feature::Outages` a probe and its answer also carry a [`MachineReport`]. A node whose level of free space
+//! changes probes all peers at once, since writes can fill the rest of a disk within one round.
+//!
 //! A node whose disk hangs still answers probes, but all other routes to and from it are closed. It would otherwise accept requests
 //! for the ranges that it believes it leads, and keep the locks of sessions that cannot end.
 
 use super::diagnosis::{Diagnosis, DiagnosisHistory, HealthReports};
+use super::machines::{MachineReport, MachineStates};
 use super::vitals::{HealthReport, LONG_PAUSE_THRESHOLD, ProcessPauses, SampleWindow};
 use bytes::Bytes;
-use futures::future::{Either, pending, select};
+use futures::future::{Either, join, join_all, pending, select};
 use futures::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_net::{Message, PeerId, PeerRoute, RelayTransport};
+use quorate_net::{Message, PeerId, PeerRoute, RelayTransport, Transport};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Histogram, NodeId, StoreHandle, codec};
 use rand::RngExt;
@@ -28,6 +32,8 @@ use std::time::Duration;
 
 /// Kind of a call with the caller's [`HealthReport`]; answered by those of the receiver. Known since `Feature::Health`.
 pub(in crate::node) const MSG_HEALTH_PROBE: u16 = 0x010e;
+/// Kind of a probe in which a [`MachineReport`] follows the [`HealthReport`]. Known since `Feature::Outages`.
+pub(in crate::node) const MSG_MACHINE_PROBE: u16 = 0x010f;
 
 /// The pause between two rounds, in milliseconds.
 const PROBE_ROUND_PAUSE_MS: std::ops::Range<u64> = 250..750;
@@ -50,7 +56,8 @@ pub(in crate::node) struct HealthProber {
     runtime: Runtime,
     relay: Arc<RelayTransport>,
     store: StoreHandle,
-    /// Held for one round or one answer; only the relay's and the store's own locks are taken inside.
+    machines: Arc<MachineStates>,
+    /// Held for one round or one answer; only the locks of the relay, the store and `machines` are taken inside.
     state: Mutex<ProberState>,
 }
 
@@ -136,8 +143,8 @@ impl ProberState {
         third != peer && report.is_some_and(|vitals| !vitals.silent.contains(&peer))
     }
 
-    /// The peers to probe in this round.
-    fn peers_due_for_probe(&mut self, own: NodeId, now: Instant) -> Vec<NodeId> {
+    /// The peers to probe in this round. A peer that `is_awaited` does not wait for its turn.
+    fn peers_due_for_probe(&mut self, own: NodeId, is_awaited: impl Fn(NodeId) -> bool, now: Instant) -> Vec<NodeId> {
         let reports = self.reports(own, now);
         let has_symptoms = reports.values().any(|vitals| vitals.has_symptoms());
         let named = reports.values().flat_map(|vitals| vitals.silent.iter().chain(vitals.late.keys()));
@@ -149,7 +156,8 @@ impl ProberState {
         let mut due = Vec::new();
         for (place, (peer, link)) in self.links.iter_mut().enumerate().filter(|(_, (_, link))| !link.is_probing) {
             let has_turn = (place + count - first % count) % count < turns;
-            link.is_probing = has_turn || has_symptoms || named.contains(peer) || link.detour.is_some();
+            let is_suspect = has_symptoms || named.contains(peer) || link.detour.is_some();
+            link.is_probing = has_turn || is_suspect || is_awaited(*peer);
             due.extend(link.is_probing.then_some(*peer));
         }
         due
@@ -164,14 +172,23 @@ fn reports<'a>(
     links.iter().filter_map(|(peer, link)| Some((*peer, link.report(now)?))).chain([own]).collect()
 }
 
+/// Reads a probe or its answer.
+fn decode_reports(kind: u16, payload: &[u8]) -> Option<(HealthReport, Option<MachineReport>)> {
+    match kind {
+        MSG_MACHINE_PROBE => codec::decode(payload).ok().map(|(vitals, machine)| (vitals, Some(machine))),
+        _ => codec::decode(payload).ok().map(|vitals| (vitals, None)),
+    }
+}
+
 impl HealthProber {
     pub(in crate::node) fn new(
         node: NodeId,
         runtime: Runtime,
         relay: Arc<RelayTransport>,
         store: StoreHandle,
+        machines: Arc<MachineStates>,
     ) -> Arc<HealthProber> {
-        Arc::new(HealthProber { node, runtime, relay, store, state: Mutex::default() })
+        Arc::new(HealthProber { node, runtime, relay, store, machines, state: Mutex::default() })
     }
 
     pub(in crate::node) fn diagnosis(&self) -> Arc<Diagnosis> {
@@ -185,18 +202,58 @@ impl HealthProber {
         reports.into_iter().filter(|(_, vitals)| vitals.accused.contains(&node)).map(|(accuser, _)| accuser).collect()
     }
 
-    /// Answers a probe.
-    pub(in crate::node) fn answer_probe(&self, from: NodeId, payload: &[u8]) -> Bytes {
+    /// Answers a probe of either kind.
+    pub(in crate::node) fn answer_probe(&self, from: NodeId, probe: &Message) -> Bytes {
         let mut state = self.state.lock();
         state.was_probed = true;
-        if let (Some(link), Ok(vitals)) = (state.links.get_mut(&from), codec::decode(payload)) {
-            link.report = Some((vitals, self.runtime.now()));
+        if let Some((vitals, machine)) = decode_reports(probe.kind, &probe.payload) {
+            if let Some(link) = state.links.get_mut(&from) {
+                link.report = Some((vitals, self.runtime.now()));
+            }
+            if let Some(machine) = machine {
+                self.machines.record_probe(from, machine);
+            }
         }
-        codec::encode(&state.own).into()
+        self.encode_reports(probe.kind, &state.own)
+    }
+
+    fn encode_reports(&self, kind: u16, vitals: &HealthReport) -> Bytes {
+        match kind {
+            MSG_MACHINE_PROBE => codec::encode(&(vitals, self.machines.own_report())).into(),
+            _ => codec::encode(vitals).into(),
+        }
+    }
+
+    fn exchanges_machines(&self) -> bool {
+        self.store.version().has(Feature::Outages)
+    }
+
+    fn make_probe(&self) -> Message {
+        let kind = if self.exchanges_machines() { MSG_MACHINE_PROBE } else { MSG_HEALTH_PROBE };
+        Message { kind, payload: self.encode_reports(kind, &self.state.lock().own) }
     }
 
     /// Probes until the node ends. In a real node it has a thread of its own, so that it does not take load for sickness.
     pub(in crate::node) async fn run(self: Arc<HealthProber>) {
+        join(self.run_probe_rounds(), self.announce_free_space()).await;
+    }
+
+    /// Tells all peers of each new level of free space. The rounds make up for a message that is lost.
+    async fn announce_free_space(&self) {
+        let mut levels = self.machines.subscribe_to_own_level();
+        let mut changed = levels.changed().await;
+        while changed.is_ok() {
+            let peers = if self.exchanges_machines() { self.relay.direct().reachable() } else { Vec::new() };
+            let calls = peers.into_iter().map(|(peer, _)| self.relay.call(peer, self.make_probe(), PROBE_TIMEOUT));
+            // A silent peer must not delay the next level.
+            changed = match select(pin!(levels.changed()), join_all(calls)).await {
+                Either::Left((changed, _)) => changed,
+                Either::Right((_, next)) => next.await,
+            };
+        }
+    }
+
+    async fn run_probe_rounds(&self) {
         let (mut rng, mut probes) = (self.runtime.rng(PAUSE_RANDOM_STREAM), FuturesUnordered::new());
         loop {
             let pause = Duration::from_millis(rng.random_range(PROBE_ROUND_PAUSE_MS));
@@ -223,7 +280,8 @@ impl HealthProber {
         state.diagnosis = Arc::new(state.history.diagnose(&reports(&state.links, (self.node, &state.own), now), now));
         state.own.accused = state.diagnosis.sick_nodes();
         self.set_routes(state, now);
-        state.peers_due_for_probe(self.node, now)
+        self.machines.retain_peers(|peer| state.links.contains_key(&peer));
+        state.peers_due_for_probe(self.node, |peer| self.exchanges_machines() && !self.machines.is_live(peer), now)
     }
 
     /// Renews this node's own report in a round that has begun late by `pause`.
@@ -262,6 +320,9 @@ impl HealthProber {
 
     async fn probe(&self, peer: NodeId) {
         let answer = self.send_probe(peer).await;
+        if matches!(answer, ProbeOutcome::None) {
+            self.machines.retain_peers(|other| other != peer);
+        }
         let distance = self.relay.direct().shortest_round_trip(PeerId(peer.0));
         let (now, state) = (self.runtime.now(), &mut *self.state.lock());
         let Some(link) = state.links.get_mut(&peer) else { return };
@@ -274,16 +335,23 @@ impl HealthProber {
 
     async fn send_probe(&self, peer: NodeId) -> ProbeOutcome {
         let (to, began, transport) = (PeerId(peer.0), self.runtime.now(), self.relay.direct());
-        let message = Message { kind: MSG_HEALTH_PROBE, payload: codec::encode(&self.state.lock().own).into() };
+        let message = self.make_probe();
+        let read_answer = |answer: Bytes| {
+            let (vitals, machine) = decode_reports(message.kind, &answer)?;
+            if let Some(machine) = machine {
+                self.machines.record_answer(peer, machine, began);
+            }
+            Some(vitals)
+        };
         let timeout = DIRECT_PROBE_TIMEOUT + 2 * transport.round_trip(to).unwrap_or_default();
         let mut direct = pin!(async {
-            let vitals = codec::decode(&transport.call(to, message.clone(), PROBE_TIMEOUT).await.ok()?).ok()?;
+            let vitals = read_answer(transport.call(to, message.clone(), PROBE_TIMEOUT).await.ok()?)?;
             Some(ProbeOutcome::Direct(vitals, self.runtime.now() - began))
         });
         let relayed = async {
             let third = self.choose_relay_node(peer)?;
             let answer = self.relay.call_via(PeerId(third.0), to, message.clone(), PROBE_TIMEOUT).await.ok()?;
-            Some(ProbeOutcome::Relayed(codec::decode(&answer).ok()?, third))
+            Some(ProbeOutcome::Relayed(read_answer(answer)?, third))
         };
         let answer = match self.runtime.timeout(timeout, &mut direct).await {
             Some(Some(answer)) => Some(answer),

@@ -1,13 +1,19 @@
 //! The rows of `quorate.warnings`: conditions that need an operator although the cluster serves. `cluster status` prints them.
+//!
+//! The checks run side by side. One that fails or waits, as behind a prepared transaction, gives a warning of its own and
+//! hides no other.
 
+use super::machines::MachineState;
 use crate::error::Result;
 use crate::node::NodeInner;
 use crate::node::membership::records::FormerCaCertificate;
 use crate::node::upkeep::space::FreeSpaceLevel;
+use futures::future::{BoxFuture, FutureExt, TryFutureExt, join_all};
 use quorate_exec::backup::records::begin_read_only;
 use quorate_exec::cluster::ClusterWarning;
 use quorate_exec::subscription::SubscriptionStatus;
 use quorate_net::runtime::Instant;
+use quorate_storage::NodeId;
 use quorate_txn::history::holds;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -19,6 +25,8 @@ const WARN_BEFORE_EXPIRY_US: u64 = 365 * DAY_US;
 const WARN_AFTER_EXPIRY_US: u64 = 90 * DAY_US;
 /// Members dial an absent one about once a second, so after this silence they have stopped.
 const FOREIGN_DIAL_TTL: Duration = Duration::from_secs(10);
+/// How long one check may take. A question to all nodes may wait for a silent one meanwhile.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The last dial by a node of another cluster.
 #[derive(Clone, Copy, Debug)]
@@ -57,26 +65,66 @@ fn former_authority_warning(former: FormerCaCertificate, wall: u64) -> Option<St
 }
 
 impl NodeInner {
-    pub(super) async fn find_warnings(&self) -> Result<Vec<ClusterWarning>> {
+    pub(super) async fn find_warnings(&self) -> Vec<ClusterWarning> {
         let mut warnings = self.health_warnings();
-        warnings.extend(self.gc_hold_warnings().await?);
-        warnings.extend(self.subscription_warnings().await?);
-        warnings.extend(self.held_upgrade_warning().await?);
-        if self.running.transport.is_none() {
-            return Ok(warnings);
-        }
+        warnings.extend(self.disk_warnings());
         let stranger = self.stranger.borrow().filter(|last| last.is_recent(self.runtime.now()));
+        warnings.extend(stranger.map(|last| ClusterWarning { kind: "other_cluster", message: last.message() }));
+
+        let checks = [
+            ("holds of history", self.gc_hold_warnings().boxed()),
+            ("prepared transactions", self.prepared_transaction_warnings().boxed()),
+            ("indexes", self.invalid_index_warnings().boxed()),
+            ("subscriptions", self.subscription_warnings().boxed()),
+            ("upgrade", self.held_upgrade_warning().map_ok(Vec::from_iter).boxed()),
+            ("passwords and certificates", self.security_warnings().boxed()),
+        ];
+        let found = join_all(checks.map(|(subject, check)| self.run_check(subject, check))).await;
+        warnings.extend(found.into_iter().flatten());
+        warnings
+    }
+
+    async fn run_check(&self, subject: &str, check: BoxFuture<'_, Result<Vec<ClusterWarning>>>) -> Vec<ClusterWarning> {
+        let why = match self.runtime.timeout(CHECK_TIMEOUT, check).await {
+            Some(Ok(warnings)) => return warnings,
+            Some(Err(error)) => error.message().to_owned(),
+            None => format!("there was no answer in {} seconds", CHECK_TIMEOUT.as_secs()),
+        };
+        vec![ClusterWarning { kind: "unchecked", message: format!("the {subject} could not be checked: {why}") }]
+    }
+
+    /// The warnings of all nodes that are low on space.
+    fn disk_warnings(&self) -> Vec<ClusterWarning> {
+        let warning = |(node, MachineState { disk, .. }): (NodeId, MachineState)| {
+            let state = match disk.level {
+                FreeSpaceLevel::Enough => return None,
+                FreeSpaceLevel::Low | FreeSpaceLevel::Short => "is filling up",
+                FreeSpaceLevel::Full | FreeSpaceLevel::Exhausted => "is full",
+            };
+            let message = format!(
+                "the disk of node {} {state}, with {} of {} MiB free. Enlarge it, add nodes, or drop data",
+                node.0,
+                disk.available >> 20,
+                disk.capacity >> 20
+            );
+            Some(ClusterWarning { kind: "disk", message })
+        };
+        self.machines.live().into_iter().filter_map(warning).collect()
+    }
+
+    async fn security_warnings(&self) -> Result<Vec<ClusterWarning>> {
+        if self.running.transport.is_none() {
+            return Ok(Vec::new());
+        }
         let former = self.membership.former_authority().await?;
         let all = [
-            ("other_cluster", stranger.map(|last| last.message())),
             ("passwords", self.password_warning().await?),
             (
                 "certificate",
                 former.and_then(|former| former_authority_warning(former, self.runtime.wall_clock_micros())),
             ),
         ];
-        warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(ClusterWarning { kind, message: message? })));
-        Ok(warnings)
+        Ok(all.into_iter().filter_map(|(kind, message)| Some(ClusterWarning { kind, message: message? })).collect())
     }
 
     async fn subscription_warnings(&self) -> Result<Vec<ClusterWarning>> {
@@ -101,13 +149,12 @@ impl NodeInner {
                 format!("{kind} \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
             warnings.push(ClusterWarning { kind: "cursor", message });
         }
-        let binding = if self.free_space_level() == FreeSpaceLevel::Enough {
-            Vec::new()
-        } else {
-            client.limiting_holds().await?
+        let disks = self.machines.live().into_iter().map(|(node, machine)| (machine.disk.level, node.0));
+        let Some((_, node)) = disks.max().filter(|(level, _)| *level > FreeSpaceLevel::Enough) else {
+            return Ok(warnings);
         };
-        warnings.extend(binding.iter().map(|hold| {
-            let (node, holder) = (self.id.0, hold.name.replacen(':', " ", 1));
+        warnings.extend(client.limiting_holds().await?.iter().map(|hold| {
+            let holder = hold.name.replacen(':', " ", 1);
             let message = format!(
                 "the disk of node {node} is filling up, and {holder} keeps history beyond the retention. \
                  It will lose that history before the disk is full"

@@ -109,7 +109,7 @@ struct ProjectedNodeLoads<'a> {
     loads: BTreeMap<NodeId, u64>,
     /// The nodes that may take load, lightest first.
     open: BTreeSet<(u64, NodeId)>,
-    space: BytesByNode,
+    space: BytesByNode<'a>,
 }
 
 impl<'a> ProjectedNodeLoads<'a> {

@@ -13,6 +13,7 @@
 use super::move_backoff::MoveBackoff;
 use super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange};
 use super::traffic::{LoadReports, RangeLoad};
+use crate::node::health::machines::DiskRoom;
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::ReplicaChange::{AddLearner, Remove};
@@ -103,6 +104,7 @@ impl LearnerTracker {
                 return;
             }
             _ if !survey.state(node).keeps_replicas() || survey.is_damaged(range, node) => LearnerState::Going,
+            _ if survey.is_short_of_space(node) => LearnerState::Going,
             None => LearnerState::Presumed,
             Some(LearnerState::Wanted) => LearnerState::Kept(now),
             Some(state) => *state,
@@ -186,6 +188,7 @@ impl LearnerTracker {
         let needs_copy = |node: &NodeId| {
             let is_sound = survey.state(*node) == NodeState::Live && survey.fitness(*node) < LeaderFitness::Sick;
             is_sound
+                && survey.room_for(*node, range.bytes) == DiskRoom::Ample
                 && range.descriptor.replica_on(*node).is_none()
                 && self.dropped.has_elapsed(&(range.id(), *node), INITIAL_BACKOFF, now)
         };

@@ -10,7 +10,8 @@
 //! descriptors and the states of the nodes, so a new planner finishes what an old one left half done. An outdated order is harmless: a
 //! change names the `conf_ver` that it was made for, and the range's leader refuses one whose new majority is not alive and caught up.
 //!
-//! The aims rank in this order: health, failure domains, a range at its main caller, even load, even bytes and counts.
+//! The aims rank in this order: health, failure domains, free space, a range at its main caller, even load,
+//! even bytes and counts.
 //!
 //! | file | job |
 //! |---|---|

@@ -108,6 +108,7 @@ impl NodeInner {
         ClusterSurvey {
             nodes,
             unfit: self.prober.diagnosis().unfit_nodes(),
+            disks: self.machines.live().into_iter().map(|(node, machine)| (node, machine.disk)).collect(),
             ranges,
             replication_factor,
             range_size,

@@ -14,16 +14,20 @@
 //!   nothing of this, and a better node                 add a learner there, which begins a move
 //!   nodes are uneven, and every move would overshoot   halve a range
 //! ```
-//! A replica's placement is worse the more failure domains it shares with the others and, next, the fuller its node is.
+//! A replica's placement is worse the more failure domains it shares with the others and, next, if its disk is short of
+//! space, and the fuller its node is. Moves go only to disks that stay above the low level, so when all are low, nothing
+//! moves. A repair prefers such a disk, but takes any.
 //! Large ranges are balanced by bytes and small ones by count, separately, so that neither hides the other. A warm range, and the
 //! replica at a range's home, stay where the balance of load has put them (`balance.rs`), unless a node is too full (`space.rs`).
 //!
-//! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
+//! Invariant: a move lowers the overlap of domains, or keeps it and relieves a short disk or lowers the sum of the
+//! squared loads. No move makes a disk short. So moves end.
 
 use super::Locality;
 use super::survey::{
     ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange, VoterSwap, voter_count_for,
 };
+use crate::node::health::machines::DiskRoom;
 use quorate_sort::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};
@@ -157,6 +161,11 @@ impl<'a> ReplicaPlanner<'a> {
 
     fn node_load(&self, node: NodeId) -> NodeReplicaLoad {
         self.held.get(&node).copied().unwrap_or_default()
+    }
+
+    /// The room that `node` has for a replica of the range, beside those on their way to it.
+    fn room_for(&self, range: &ReportedRange, node: NodeId) -> DiskRoom {
+        self.survey.room_for(node, self.load(node).incoming + range.bytes)
     }
 
     /// Whether the range is between two changes, and all its nodes are known here.
@@ -356,7 +365,11 @@ impl<'a> ReplicaPlanner<'a> {
     fn begin_move(&mut self, range: &ReportedRange, least: NodeReplicaLoad) -> Option<PlacementOrder> {
         // Spares most ranges the search through all nodes.
         let mut loads = range.descriptor.replicas.iter().map(|replica| self.load(replica.node).metric_for(range));
-        if self.domains.len() == 1 && !loads.any(|load| improves_balance(range, load, least.metric_for(range))) {
+        let may_shed = range.descriptor.replicas.iter().any(|replica| self.survey.is_short_of_space(replica.node));
+        if self.domains.len() == 1
+            && !may_shed
+            && !loads.any(|load| improves_balance(range, load, least.metric_for(range)))
+        {
             return None;
         }
         let voters = self.survey.live_nodes_among(range.nodes_with(ReplicaRole::Voter));
@@ -364,7 +377,9 @@ impl<'a> ReplicaPlanner<'a> {
             return None;
         }
         let has_room = |node: &NodeId| {
-            self.load(*node).incoming < MAX_INCOMING_BYTES && self.survey.fitness(*node) < LeaderFitness::Sick
+            self.load(*node).incoming < MAX_INCOMING_BYTES
+                && self.survey.fitness(*node) < LeaderFitness::Sick
+                && self.room_for(range, *node) == DiskRoom::Ample
         };
         let moves = self.candidate_nodes(range).filter(has_room).filter_map(|to| {
             let from = self.worst_replica_among(range, &voters, &[voters.as_slice(), &[to]].concat())?;
@@ -379,7 +394,8 @@ impl<'a> ReplicaPlanner<'a> {
     /// The least used of the ranges that could go from the fullest node to the emptiest, if all are too large for that.
     fn range_to_split_for_balance(&self) -> Option<(usize, &'a ReportedRange)> {
         let nodes = || self.domains.values().flatten().map(|node| (self.load(*node).large_bytes, *node));
-        let ((most, from), (least, to)) = (nodes().max()?, nodes().min()?);
+        let (most, from) = nodes().max()?;
+        let (least, to) = nodes().filter(|(_, node)| self.survey.room_for(*node, 0) == DiskRoom::Ample).min()?;
         let least = most.min(least + self.node_load(from).large_bytes / MIN_WARM_GAIN_DIVISOR);
         if most - least <= (most / SPLIT_IMBALANCE_THRESHOLDS.0).max(SPLIT_IMBALANCE_THRESHOLDS.1) {
             return None;
@@ -404,8 +420,15 @@ impl<'a> ReplicaPlanner<'a> {
         ranges().filter(|(_, range)| may_cut(range)).min_by_key(|(_, range)| range.rate)
     }
 
-    /// How much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.
-    fn move_gain(&self, range: &ReportedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
+    /// How much a move lowers the overlap, whether it relieves a short disk, and the difference of the two loads;
+    /// `None` if it is not worth making.
+    fn move_gain(
+        &self,
+        range: &ReportedRange,
+        voters: &[NodeId],
+        from: NodeId,
+        to: NodeId,
+    ) -> Option<(u64, bool, u64)> {
         let others: Vec<NodeId> = voters.iter().copied().filter(|voter| *voter != from).collect();
         let spread = self
             .survey
@@ -416,24 +439,33 @@ impl<'a> ReplicaPlanner<'a> {
         let will_split = range.bytes > self.survey.range_size && !range.is_indivisible;
         let is_movable = range.descriptor.id >= FIRST_USER_RANGE && !will_split && !self.is_pinned_to_node(range, from);
         let unsteady = self.node_load(from).metric_for(range) / MIN_WARM_GAIN_DIVISOR;
-        (spread > 0 || (is_movable && improves_balance(range, fuller, emptier + unsteady)))
-            .then_some((spread, fuller.saturating_sub(emptier)))
+        let sheds = self.survey.is_short_of_space(from);
+        (spread > 0 || sheds || (is_movable && improves_balance(range, fuller, emptier + unsteady))).then_some((
+            spread,
+            sheds,
+            fuller.saturating_sub(emptier),
+        ))
     }
 
-    /// For each locality, the emptiest live node that could take a replica.
+    /// For each locality, the emptiest of the live nodes that have most room for a replica.
     fn candidate_nodes(&self, range: &ReportedRange) -> impl Iterator<Item = NodeId> {
         let is_free = |node: &NodeId| {
             range.descriptor.replica_on(*node).is_none() && !self.survey.stalled.contains(&(range.descriptor.id, *node))
         };
         let domains = self.domains.values();
         domains.filter_map(move |nodes| {
-            nodes.iter().copied().filter(is_free).min_by_key(|node| self.load(*node).metric_for(range))
+            let rank = |node: &NodeId| (self.room_for(range, *node), self.load(*node).metric_for(range));
+            nodes.iter().copied().filter(is_free).min_by_key(rank)
         })
     }
 
     fn best_node(&self, range: &ReportedRange, beside: &[NodeId]) -> Option<NodeId> {
-        self.candidate_nodes(range)
-            .min_by_key(|node| (self.survey.locality_overlap_cost(*node, beside), self.load(*node).metric_for(range)))
+        self.candidate_nodes(range).min_by_key(|node| {
+            // A replica in a shared failure domain is better than one whose snapshot is declined.
+            let room = self.room_for(range, *node);
+            let overlap = self.survey.locality_overlap_cost(*node, beside);
+            (room == DiskRoom::None, overlap, room, self.load(*node).metric_for(range))
+        })
     }
 
     fn worst_replica(&self, range: &ReportedRange, replicas: &[NodeId]) -> Option<NodeId> {
@@ -456,7 +488,8 @@ impl<'a> ReplicaPlanner<'a> {
             let is_given_up = wish.goal.swap.is_some_and(|swap| swap.from == *node);
             let is_spare = wish.home != Some(*node) && wish.goal.swap.is_none_or(|swap| swap.to != *node);
             let is_damaged = self.survey.is_damaged(range, *node);
-            (absence, is_damaged, overlap, is_given_up, is_spare, load, votes, *node != range.leader)
+            let is_short = self.survey.is_short_of_space(*node);
+            (absence, is_damaged, overlap, is_short, is_given_up, is_spare, load, votes, *node != range.leader)
         })
     }
 }

@@ -65,20 +65,22 @@ impl SplitPoints {
         if due.is_empty() {
             due = study.filter_cheap_splits(study.splits_between_callers());
         }
-        for (table, _) in lookups.iter().filter(|(_, readers)| *readers > 1) {
+        // Each piece of a copied table would cost its readers another closed timestamp.
+        let shared = Vec::from_iter(lookups.iter().filter(|(_, readers)| *readers > 1).map(|(table, _)| table));
+        let keeps_shared_whole = |key: &[u8]| !shared.iter().any(|table| splits_span(key, table));
+        due.retain(|key| keeps_shared_whole(key));
+        for table in &shared {
             due.extend(study.splits_around_table(table, range, bytes));
         }
         due.indirect_sort();
         due.dedup();
-        // Each piece of a copied table would cost its readers another closed timestamp.
         let writers = sample.iter().filter(|it| !it.writes.is_empty()).count() as u64;
         let is_copied = !lookups.is_empty()
             && writers * READ_MOSTLY_READS_PER_WRITER <= study.work
             && bytes(range) <= MAX_COPIED_RANGE_BYTES;
-        SplitPoints {
-            due,
-            even: if is_copied || study.has_key_drift() { Vec::new() } else { study.even_work_splits() },
-        }
+        let mut even = if is_copied || study.has_key_drift() { Vec::new() } else { study.even_work_splits() };
+        even.retain(|(key, _)| keeps_shared_whole(key));
+        SplitPoints { due, even }
     }
 
     /// Whether a cut leaves a quarter of the work to each side. None does for a hot row, or for ascending keys.
@@ -233,9 +235,11 @@ impl<'a> SplitPointAnalysis<'a> {
     }
 
     fn splits_between_callers(&self) -> Vec<Vec<u8>> {
-        let (mut rest, mut before, mut cuts) = (self.touches.as_slice(), None::<&SampledAccess>, Vec::new());
-        while !rest.is_empty() {
-            let (length, votes) = leading_caller_run(rest);
+        let mut rest = self.touches.as_slice();
+        let mut cuts = Vec::new();
+        // The caller and the last key of the run before.
+        let mut before = None::<(NodeId, &[u8])>;
+        while let Some(CallerRun { caller, length, votes }) = leading_caller_run(rest) {
             let run;
             (run, rest) = rest.split_at(length);
             if votes < KEY_RUN_MIN_VOTES_AND_PENALTY.0
@@ -244,12 +248,12 @@ impl<'a> SplitPointAnalysis<'a> {
             {
                 continue;
             }
-            let first = &run[0];
-            if let Some(last) = before.filter(|last| last.gateway != first.gateway && last.key < first.key) {
-                let group = group_span_of(first.key).filter(|group| !group.contains(last.key));
-                cuts.push(group.map_or_else(|| separator(last.key, first.key), |group| group.start));
+            let first = run[0].key;
+            if let Some((_, last)) = before.filter(|(former, _)| *former != caller) {
+                let group = group_span_of(first).filter(|group| !group.contains(last));
+                cuts.push(group.map_or_else(|| separator(last, first), |group| group.start));
             }
-            before = run.last();
+            before = run.last().map(|last| (caller, last.key));
         }
         cuts
     }
@@ -361,22 +365,38 @@ fn main_caller(touches: &[SampledAccess]) -> Option<NodeId> {
     counts.into_iter().find(|(_, count)| 3 * count >= 2 * touches.len()).map(|(node, _)| node)
 }
 
-/// The length of the prefix in which the first touch's node has most votes, and those votes. Neighbouring requests of one
-/// transaction vote once.
-fn leading_caller_run(touches: &[SampledAccess]) -> (usize, i64) {
-    let (mut votes, mut best) = (0, (1, 0));
-    for (at, touch) in touches.iter().enumerate() {
-        if at == 0 || touches[at - 1].transaction != touch.transaction {
-            votes += if touch.gateway == touches[0].gateway { 1 } else { -KEY_RUN_MIN_VOTES_AND_PENALTY.1 };
+/// Neighbouring keys that mostly one node uses.
+struct CallerRun {
+    caller: NodeId,
+    /// The number of its touches.
+    length: usize,
+    votes: i64,
+}
+
+/// The prefix in which the caller of the first key has most votes. It ends between two keys, or a key that all nodes
+/// use could pass for one node's. Neighbouring requests of one transaction vote once.
+fn leading_caller_run(touches: &[SampledAccess]) -> Option<CallerRun> {
+    let mut keys = touches.chunk_by(|one, other| one.key == other.key).peekable();
+    let first = *keys.peek()?;
+    let caller = main_caller(first).unwrap_or(first[0].gateway);
+    let mut best = CallerRun { caller, length: first.len(), votes: 0 };
+    let mut votes = 0;
+    let mut length = 0;
+    for key in keys {
+        for touch in key {
+            if length == 0 || touches[length - 1].transaction != touch.transaction {
+                votes += if touch.gateway == caller { 1 } else { -KEY_RUN_MIN_VOTES_AND_PENALTY.1 };
+            }
+            length += 1;
         }
         if votes <= 0 {
             break;
         }
-        if votes >= best.1 {
-            best = (at + 1, votes);
+        if votes >= best.votes {
+            best = CallerRun { caller, length, votes };
         }
     }
-    best
+    Some(best)
 }
 
 /// Whether the older and the newer half of these touches, in key order, overlap. Each node passes through its own block of a sequence,

@@ -2,6 +2,8 @@
 
 use super::leader_proximity::GatewayReports;
 use super::{Locality, leaders, replicas};
+use crate::node::health::machines::{DiskReport, DiskRoom};
+use crate::node::upkeep::space::FreeSpaceLevel;
 use bincode::{Decode, Encode};
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_storage::range::{MemberChange, ReplicaChange};
@@ -144,6 +146,8 @@ pub(super) struct ClusterSurvey {
     pub(super) nodes: BTreeMap<NodeId, (NodeState, Locality)>,
     /// The nodes that are not fit.
     pub(super) unfit: BTreeMap<NodeId, LeaderFitness>,
+    /// The disks of the nodes that have told of them.
+    pub(super) disks: BTreeMap<NodeId, DiskReport>,
     /// In key order.
     pub(super) ranges: Vec<ReportedRange>,
     pub(super) replication_factor: usize,
@@ -200,6 +204,15 @@ impl ClusterSurvey {
 
     pub(super) fn fitness(&self, node: NodeId) -> LeaderFitness {
         self.unfit.get(&node).copied().unwrap_or_default()
+    }
+
+    pub(super) fn room_for(&self, node: NodeId, bytes: u64) -> DiskRoom {
+        self.disks.get(&node).map_or(DiskRoom::Ample, |disk| disk.room_for(bytes))
+    }
+
+    /// Whether a node has so little free space that it gives up replicas.
+    pub(super) fn is_short_of_space(&self, node: NodeId) -> bool {
+        self.disks.get(&node).is_some_and(|disk| disk.level >= FreeSpaceLevel::Short)
     }
 
     /// Whether a node may be given load.

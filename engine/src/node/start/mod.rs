@@ -24,6 +24,7 @@ pub(super) mod threads;
 
 use super::dispatch::Dispatcher;
 use super::faults::NodeFaults;
+use super::health::machines::MachineStates;
 use super::health::prober::HealthProber;
 use super::leases::{self, NodeEffectSink};
 use super::membership::forming::{self, MemberList};
@@ -411,7 +412,8 @@ async fn connect(
     let mut names = place.member_names()?;
     let own_name = names.remove(&id.0);
     members.set_names(names);
-    let prober = HealthProber::new(id, runtime.clone(), relay.clone(), store.clone());
+    let machines = Arc::new(MachineStates::new(id, runtime.clone()));
+    let prober = HealthProber::new(id, runtime.clone(), relay.clone(), store.clone(), machines.clone());
     let dispatch = Arc::new(Dispatcher {
         prober: prober.clone(),
         epoch: RecoveryEpoch::of(&place, id)?.number,
@@ -422,7 +424,12 @@ async fn connect(
         runtime: runtime.clone(),
         store: store.clone(),
         server: client.server().clone(),
-        snapshots: snapshots::SnapshotReceiver::new(store.clone(), client.scratch().cloned(), runtime.clone()),
+        snapshots: snapshots::SnapshotReceiver::new(
+            store.clone(),
+            client.scratch().cloned(),
+            machines.clone(),
+            runtime.clone(),
+        ),
         counters: late.counters.clone(),
         whole: OnceLock::new(),
     });
@@ -487,6 +494,7 @@ async fn connect(
         members,
         gate,
         prober,
+        machines,
         faults,
         own_settings: profile.settings,
         settings: Mutex::default(),

@@ -24,14 +24,19 @@ const LOW_DISK_DIVISOR_AND_BYTES: (u64, u64) = (10, 10 << 30);
 /// A small store on a disk that others have filled needs no more room than its own size, or than this.
 const MIN_REQUIRED_FREE_BYTES: u64 = 256 << 20;
 
-/// The free space on a node's disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// The free space on a node's disk, from the most to the least. Probes carry it, so it gets no further variant.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, bincode::Encode, bincode::Decode)]
 pub(in crate::node) enum FreeSpaceLevel {
+    #[default]
     Enough,
     /// Less than twice the reserve: the operator is warned of holds.
     Low,
     /// Less than the reserve: holds are overridden.
     Short,
+    /// The node has no room for new rows.
+    Full,
+    /// The node has no room even for deletions.
+    Exhausted,
 }
 
 impl FreeSpaceLevel {
@@ -105,7 +110,9 @@ async fn override_holds_if_disk_low(client: &Client, room: FreeSpaceLevel) -> Re
                 );
             }
         }
-        FreeSpaceLevel::Short => client.advance_horizon_past_holds().await?,
+        FreeSpaceLevel::Short | FreeSpaceLevel::Full | FreeSpaceLevel::Exhausted => {
+            client.advance_horizon_past_holds().await?
+        }
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use crate::client::{Connection, RowCollector};
 use crate::exit::Failure;
 use crate::render::sanitize_message;
 use indicatif::HumanDuration;
-use quorate::node::{Health, Voters};
+use quorate::node::{Health, StatusWarnings, Voters};
 use serde_json::json;
 use std::io::{self, Write};
 use std::time::Duration;
@@ -19,8 +19,8 @@ pub(super) async fn print_status(connection: &mut dyn Connection, format: Cluste
     let health = Health { damaged, ..health_of(&nodes, &ranges, fetch_replication_factor(connection).await) };
     // A server without this setting is of 0.1.0, whose cluster version is 1.
     let version = query_number(connection, "SHOW cluster_version").await.unwrap_or(1);
-    let (ailments, warnings) = fetch_warnings(connection).await;
-    let mut text = sanitize_message(&health.sentence_with(&ailments)).to_string();
+    let warnings = fetch_warnings(connection).await;
+    let mut text = sanitize_message(&health.sentence_with_warnings(&warnings)).to_string();
     match count_upgraded_nodes(&nodes, version) {
         0 => {}
         newer => text += &format!(" Being upgraded: {newer} of {} nodes run a newer release.", health.nodes),
@@ -30,7 +30,6 @@ pub(super) async fn print_status(connection: &mut dyn Connection, format: Cluste
         text +=
             &format!(" Node {node} has lost data; it rejoins by itself once every range has a majority without it.");
     }
-    text.extend(warnings.iter().map(|warning| format!(" Warning: {}.", sanitize_message(warning))));
     let (backup_age, backups) = fetch_backup_summary(connection).await.unwrap_or_default();
     text += &backups;
     let mut out = io::stdout().lock();
@@ -41,7 +40,8 @@ pub(super) async fn print_status(connection: &mut dyn Connection, format: Cluste
             "{}",
             json!({
                 "schema": 1,
-                "healthy": health.is_healthy() && ailments.is_empty(),
+                "healthy": health.is_healthy() && warnings.allow_healthy(),
+                "writes_refused": warnings.refuses_writes(),
                 "nodes": health.nodes,
                 "live_nodes": health.live,
                 "ranges": health.ranges,
@@ -54,7 +54,7 @@ pub(super) async fn print_status(connection: &mut dyn Connection, format: Cluste
                 "cluster_version": version,
                 "upgrade_held": nodes.rows.iter().any(|row| is_holding_upgrade(&nodes, row)),
                 "backup_age_seconds": backup_age,
-                "warnings": Vec::from_iter(ailments.iter().chain(&warnings)),
+                "warnings": Vec::from_iter(warnings.messages()),
                 "text": text,
             })
         )?,
@@ -62,15 +62,21 @@ pub(super) async fn print_status(connection: &mut dyn Connection, format: Cluste
     Ok(())
 }
 
-/// The messages of `quorate.warnings`, which older servers lack: those on sick nodes and cut links, and the others.
-async fn fetch_warnings(connection: &mut dyn Connection) -> (Vec<String>, Vec<String>) {
-    let found = query(connection, "SELECT kind, message FROM quorate.warnings").await;
-    let (mut ailments, mut others) = (Vec::new(), Vec::new());
-    for row in found.map(|found| found.rows).unwrap_or_default() {
-        let [Some(kind), Some(message)] = &row[..] else { continue };
-        if matches!(kind.as_str(), "node" | "link") { &mut ailments } else { &mut others }.push(message.clone());
+/// The rows of `quorate.warnings`, or one warning that says why they cannot be read.
+pub(super) async fn fetch_warnings(connection: &mut dyn Connection) -> StatusWarnings {
+    let pair = |row: crate::client::Row| {
+        let [kind, message] = <[_; 2]>::try_from(row).ok()?;
+        kind.zip(message)
+    };
+    match query(connection, "SELECT kind, message FROM quorate.warnings").await {
+        Ok(found) => found.rows.into_iter().filter_map(pair).collect(),
+        // Older servers have no such table.
+        Err(error) if error.sqlstate.as_deref() == Some("42P01") => StatusWarnings::default(),
+        Err(error) => {
+            let message = format!("the warnings could not be read: {}", error.message);
+            StatusWarnings::from_iter([("unchecked".to_owned(), message)])
+        }
     }
-    (ailments, others)
 }
 
 /// The age of the newest backup in seconds, and sentences about backups; `None` for a server that knows none.

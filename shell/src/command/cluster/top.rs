@@ -1,10 +1,10 @@
 //! `quorate cluster top`: health, load, sessions, statements and heat on one screen.
 
-use super::health::health_of;
+use super::health::{fetch_replication_factor, fetch_warnings, health_of};
 use super::{ClusterOutputFormat, CommandContext, print_rows, query};
 use crate::client::Connection;
 use crate::exit::Failure;
-use crate::render::{Format, Palette, Style, write_result};
+use crate::render::{Format, Palette, Style, sanitize_message, write_result};
 use std::io::{self, Write as _};
 use std::time::Duration;
 
@@ -96,11 +96,8 @@ async fn render_screen(
     let (nodes, ranges) = (query(connection, "SHOW NODES").await?, query(connection, "SHOW RANGES").await);
     let mut out = Vec::new();
     if let Ok(ranges) = ranges {
-        writeln!(
-            out,
-            "{}",
-            health_of(&nodes, &ranges, super::health::fetch_replication_factor(connection).await).sentence()
-        )?;
+        let health = health_of(&nodes, &ranges, fetch_replication_factor(connection).await);
+        writeln!(out, "{}", sanitize_message(&health.sentence_with_warnings(&fetch_warnings(connection).await)))?;
     }
     let style = Style {
         format: Format::Table,

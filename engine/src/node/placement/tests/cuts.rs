@@ -1,6 +1,6 @@
 //! The cuts that samples of typical workloads suggest.
 
-use crate::node::placement::split_points::SplitPoints;
+use crate::node::placement::split_points::{SplitPoints, splits_span};
 use quorate_storage::{NodeId, Span};
 use quorate_txn::footprint::RangeFootprint;
 use quorate_types::row::TableKeyPrefix;
@@ -135,4 +135,29 @@ fn a_lookup_table_gets_its_own_range_unless_that_divides_commits() {
     assert_eq!(due(&[7, 9], false), [start, end]);
     assert!(due(&[7, 9], true).is_empty() && due(&[8, 9], true).is_empty());
     assert!(!cuts(|_, any| transaction(any() % 9, vec![row(8, any()), row(8, any())], vec![])).is_splittable());
+}
+
+#[test]
+fn a_small_table_that_all_nodes_read_is_never_cut() {
+    // The nodes take turns, send their transactions in bursts, or each read a part of the table.
+    let callers: [fn(u16, u16) -> (u16, u16); 3] = [
+        |number, any| (number % 5, any % 16),
+        |number, any| (number / 200, any % 16),
+        |number, any| (number % 4, number % 4 * 4 + any % 4),
+    ];
+    for (caller, written) in callers.into_iter().flat_map(|caller| [(caller, 0), (caller, 1)]) {
+        let cuts = cuts(|number, any| {
+            let reads = Vec::from_iter((0..24).map(|_| row(8, caller(number, any()).1)));
+            let writes = Vec::from_iter((0..written).flat_map(|_| [row(7, any()), row(9, any())]));
+            transaction(caller(number, 0).0, reads, writes)
+        });
+        let table = TableKeyPrefix::table_span(8);
+        let keys = [cuts.due.clone(), cuts.split_keys_for_pieces(8)].concat();
+        assert!(!keys.iter().any(|key| splits_span(key, &table)), "{cuts:?}");
+    }
+}
+
+#[test]
+fn a_key_that_all_nodes_write_is_no_run_of_one_of_them() {
+    assert_eq!(cuts(|number, any| transaction(number / 200, vec![], vec![row(7, any() % 4)])).due, [[0; 0]; 0]);
 }

@@ -1,6 +1,7 @@
 //! The pure planner against a model cluster that carries out every order at once.
 
 mod cuts;
+mod disks;
 mod load;
 
 use super::leaders::{CALLER_VOTES_TO_ATTRACT_LEADER, CALLER_VOTES_TO_KEEP_LEADER};
