@@ -5,8 +5,8 @@ COPY . .
 RUN cargo build --release --locked --package quorate-cli
 
 FROM debian:bookworm-slim
-# The authorities that certify an S3 service, and the program through which `quorate import` reads a database file.
-RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates sqlite3 && rm -rf /var/lib/apt/lists/*
+# The authorities that certify an S3 service, curl for the chart's rollouts, and sqlite3 for `quorate import`.
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates curl sqlite3 && rm -rf /var/lib/apt/lists/*
 RUN groupadd --gid 7432 quorate && useradd --system --uid 7432 --gid 7432 quorate && install -d -o quorate -m 700 /data
 COPY --from=build /source/target/release/quorate /usr/local/bin/
 USER 7432:7432

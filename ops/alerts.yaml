@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They expect one job for each cluster; the rule for scrapes expects the name "quorate".
+# Alert rules for Prometheus. They expect one job for each cluster; the rules for scrapes expect the name "quorate".
 groups:
   - name: quorate
     rules:
@@ -27,6 +27,27 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} does not answer" }
+      # No other rule sees an outage of all nodes. The second part covers targets that have vanished, and jobs of any name.
+      - alert: QuorateAllScrapesFail
+        expr: >-
+          max by (job) (up{job="quorate"}) == 0
+          or (count by (job) (last_over_time(quorate_node_id[1d])) unless count by (job) (quorate_node_id))
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "No node of {{ $labels.job }} answers" }
+      - alert: QuorateWritesRefused
+        expr: max by (job) (quorate_writes_refused) > 0
+        labels: { severity: critical }
+        annotations: { summary: "Disks are full, and writes are refused; see quorate.warnings" }
+      - alert: QuorateHoldLost
+        expr: max by (job) (quorate_holds_lost) > 0
+        labels: { severity: critical }
+        annotations: { summary: "{{ $value }} backups, slots or cursors have lost their history; see quorate.holds" }
+      - alert: QuorateClockIsWrong
+        expr: abs(quorate_clock_offset_seconds) > 5
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}; see quorate.warnings" }
       - alert: QuorateRangesUnavailable
         expr: quorate_ranges{state="unavailable"} > 0
         for: 30s

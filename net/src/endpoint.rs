@@ -5,7 +5,7 @@
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use quinn::congestion::CubicConfig;
@@ -104,7 +104,32 @@ pub(crate) fn open_socket(address: SocketAddr) -> io::Result<std::net::UdpSocket
     }
     socket.set_nonblocking(true)?;
     socket.bind(&address.into())?;
+    // Most systems cap the buffers by default, which does not matter to a trial on one machine.
+    if !address.ip().is_loopback() {
+        warn_of_capped_buffers(&socket);
+    }
     Ok(socket.into())
+}
+
+/// Warns once per process if the system granted smaller buffers than requested. Linux caps them without an error.
+fn warn_of_capped_buffers(socket: &Socket) {
+    static WARNING: Once = Once::new();
+    let (Ok(receive), Ok(send)) = (socket.recv_buffer_size(), socket.send_buffer_size()) else { return };
+    // Linux reports twice the granted size, to allow for its bookkeeping.
+    let (granted, settings) = if cfg!(target_os = "linux") {
+        (receive.min(send) / 2, "net.core.rmem_max and net.core.wmem_max")
+    } else {
+        (receive.min(send), "kern.ipc.maxsockbuf")
+    };
+    if granted < SOCKET_BUFFER_BYTES {
+        WARNING.call_once(|| {
+            tracing::warn!(
+                "the system caps UDP buffers at {} KiB, so bursts between nodes may lose packets; \
+                 raise {settings} to at least {SOCKET_BUFFER_BYTES} with sysctl",
+                granted >> 10
+            );
+        });
+    }
 }
 
 /// Dials from a new socket, for a program that is no node yet.

@@ -1,3 +1,9 @@
+# Keeps the nodes on different machines, and lets a Job replace outdated pods, each only while all others are ready.
+# It needs a machine for each pod. Wait for a rollout with `helm upgrade --wait --wait-for-jobs`, not `kubectl rollout status`.
+production: false
+# The image of that Job, with bash and curl. That of the nodes if empty.
+rolloutImage: ""
+
 # The number of nodes. Decommission a node before you lower it.
 replicas: 3
 
@@ -41,10 +47,20 @@ service:
 sqlNames: []
 
 # Further flags of `quorate start`, as variables: { QUORATE_MAX_CONNECTIONS: 2000 }
+# For IPv6: { QUORATE_SQL_ADDR: "[::]:7432", QUORATE_HTTP_ADDR: "[::]:7480" }
 env: {}
+
+# Further volumes of the nodes' pods and their mounts, as for backups or for a certificate of yours.
+extraVolumes: []
+extraVolumeMounts: []
+
+# An existing service account for the nodes, as for access to S3.
+serviceAccountName: ""
 
 clusterDomain: cluster.local
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []
+# The affinity of the nodes' pods. `production` adds to it.
+affinity: {}
 priorityClassName: ""

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 // Options of mimalloc that the bindings do not name.
 const MI_OPTION_PURGE_DELAY: mi_option_t = 15;
-const MI_OPTION_COLLECT_INTERVAL: mi_option_t = 35;
+const MI_OPTION_COLLECT_INTERVAL: mi_option_t = 34;
 const MI_OPTION_ALLOW_THP: mi_option_t = 43;
 const MI_OPTION_MIN_PURGE_KIB: mi_option_t = 44;
 

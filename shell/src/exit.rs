@@ -7,6 +7,7 @@
 //! ```
 
 use crate::render::sanitize_message;
+use quorate::error::SqlState;
 use std::fmt;
 use std::process::ExitCode;
 
@@ -109,10 +110,16 @@ impl Failure {
         Failure::new(exit, "")
     }
 
-    /// The failure of a node that stopped itself while it ran.
-    pub fn from_fatal_node_error(error: &quorate::error::Error) -> Failure {
+    /// The failure of a node that stopped itself while it ran. The exit code for damage lets a supervisor start it again,
+    /// since the next start gets the data from the other nodes.
+    pub fn from_fatal_node_error(error: &quorate::error::Error, has_diverged: bool) -> Failure {
         let mut failure = Failure::from_start_error(error);
         failure.message = format!("the node stopped itself: {}", failure.message);
+        if error.is(SqlState::DATA_CORRUPTED) && !has_diverged {
+            let hint = "Start the node again: it gets its data from the other nodes, if they hold it. \
+                If they do not, keep the directory and restore a backup.";
+            return Failure { exit: ExitStatus::Fatal, ..failure.with_hint(hint) };
+        }
         if failure.exit == ExitStatus::Failed {
             failure.exit = ExitStatus::Fatal;
         }
@@ -126,6 +133,11 @@ impl Failure {
     pub fn with_hint(mut self, hint: impl Into<String>) -> Failure {
         self.hint = Some(hint.into());
         self
+    }
+
+    /// The failure for flags that the library has refused.
+    pub fn from_usage_error(error: &quorate::error::Error) -> Failure {
+        Failure { exit: ExitStatus::Usage, ..Failure::from_start_error(error) }
     }
 
     /// The failure of a node that did not start.
@@ -183,6 +195,14 @@ mod tests {
             ExitStatus::Interrupted,
         ];
         assert_eq!(all.map(ExitStatus::code), [0, 1, 2, 3, 4, 5, 6, 7, 10, 11, 130]);
+    }
+
+    #[test]
+    fn a_supervisor_restarts_a_damaged_node_but_not_a_diverged_one() {
+        let error = quorate::error::Error::new(SqlState::DATA_CORRUPTED, "data on disk is damaged");
+        assert_eq!(Failure::from_fatal_node_error(&error, false).exit, ExitStatus::Fatal);
+        assert_eq!(Failure::from_fatal_node_error(&error, true).exit, ExitStatus::Directory);
+        assert_eq!(Failure::from_start_error(&error).exit, ExitStatus::Directory);
     }
 
     #[test]

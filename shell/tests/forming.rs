@@ -110,6 +110,7 @@ fn nodes_with_one_list_and_one_secret_form_one_cluster() {
     let members = "SELECT string_agg(node_id::text, ' ' ORDER BY node_id) FROM quorate.nodes";
     until(|| site.value(survivor, members) == "2 3 4");
     assert_eq!(site.value(survivor, password), verifier);
+    site.wait_for_log(founder, "node 1 is replaced by node 4, which has joined under its name or address");
 
     fs::write(site.path("old"), &old).unwrap();
     let outdated = site.start(3, "old", "off");
@@ -134,6 +135,29 @@ fn a_node_that_advertises_the_address_of_a_running_member_is_not_admitted() {
     let _twin = site.start_with(3, "secret", &["--http-addr", "off", "--advertise", &address]);
     site.wait_for_log(3, "node 1 is still connected under the same name or address");
     assert_eq!(site.value(0, "SELECT count(*) FROM quorate.nodes"), "1");
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn a_member_starts_without_its_secret_and_admits_others_once_it_is_back() {
+    let mut site = Site::new();
+    let address = site.addresses[0].clone();
+    site.addresses[..3].fill(address);
+    fs::write(site.path("secret"), "x".repeat(32)).unwrap();
+    let mut member = site.start(0, "secret", "off");
+    assert_eq!(site.init("60s", "first").code, 0);
+    drop(member.until("  data "));
+    assert_eq!(member.terminate(), 0);
+
+    fs::rename(site.path("secret"), site.path("copy")).unwrap();
+    let mut member = site.start(0, "secret", "off");
+    drop(member.until("  data "));
+    site.wait_for_log(0, "no new node can join through this one");
+    let mut joiner = site.start(3, "copy", "off");
+    site.wait_for_log(3, "its secret file cannot be used");
+
+    fs::copy(site.path("copy"), site.path("secret")).unwrap();
+    drop(joiner.until("node 2 of cluster"));
 }
 
 #[test]

@@ -8,7 +8,7 @@ trap 'rm -rf "$scratch"' EXIT
 tools=${LINT_CACHE:-$scratch}
 mkdir -p "$tools"
 
-shellcheck --external-sources .ci/* ops/*.sh ops/debian/p* tests/{backup-*,embed,migrate-tpcc,packages,parts,planted,prometheus}.sh tests/{console,deploy}/*.sh \
+shellcheck --external-sources .ci/* ops/*.sh ops/chart/files/*.sh ops/debian/p* tests/{backup-*,embed,migrate-tpcc,packages,parts,planted,prometheus}.sh tests/{console,deploy}/*.sh \
   tests/clients/*.sh tests/clients/*/*.sh tests/released/{backup,binaries,flags,open,upgrade}.sh \
   benches/run benches/{panics,postgres,vectors,vectors/prepare}.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
@@ -16,7 +16,7 @@ javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*' 'yamllint==1.*'
-"$tools/venv/bin/yamllint" --strict --config-file ops/.yamllint.yaml ops
+"$tools/venv/bin/yamllint" --strict --config-file ops/.yamllint.yaml ops tests/deploy
 "$tools/venv/bin/ruff" check --no-cache tests/clients tests/deploy tests/sick benches
 mypy() { "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$@"; }
 mypy benches/*.py

@@ -71,7 +71,11 @@ def main() -> None:
     login = form(nodes)
 
     step("through HAProxy")
-    haproxy = Container(hosts["db"], {"/etc/haproxy.cfg": OPS / "haproxy.cfg"}, {})
+    # No name server answers, which must take no node away.
+    resolver = WORK / "resolv.conf"
+    resolver.write_text("nameserver 127.0.0.1\n")
+    resolver.chmod(0o644)
+    haproxy = Container(hosts["db"], {"/etc/haproxy.cfg": OPS / "haproxy.cfg", "/etc/resolv.conf": resolver}, {})
     haproxy.start(["haproxy", "-dW", "-f", "/etc/haproxy.cfg"])
     balanced = f"host=db {login}"
     until("HAProxy serves", lambda: holds(balanced, "SELECT true"))

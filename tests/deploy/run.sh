@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs one of the tests of ops/ in this folder. It gets namespaces of its own: its network leads nowhere, and no process outlives it.
 #
-#   [QUORATE=PATH] [PYTHON=PATH] tests/deploy/run.sh balancer|compose|chart
+#   [QUORATE=PATH] [PYTHON=PATH] tests/deploy/run.sh balancer|compose|chart|rollout
 #
 # Needs root, Debian's bubblewrap and iproute2, and a Python with psycopg[binary,pool]. The head of each test names its further programs.
 set -euo pipefail

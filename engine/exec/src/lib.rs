@@ -11,6 +11,7 @@
 //! | Layer | Module | Job |
 //! |---|---|---|
 //! | base | `broadcast`, `change`, `retry` | messages to all nodes; the change of one row; small transactions |
+//! | | `upgrade` | the error for a statement that needs a newer cluster version |
 //! | | `records` | rows that the cluster keeps beside the catalog |
 //! | | `memory`, `hashed` | the accounts that rows are charged to; rows in hash tables |
 //! | | `clock`, `notice`, `authority`, `settings` | timestamps; notices; the source of the current role; settings of a session |
@@ -96,6 +97,7 @@ pub mod subscription;
 mod system;
 mod undo;
 mod upcalls;
+mod upgrade;
 
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
@@ -129,6 +131,7 @@ pub use state::lists::{CursorAndStatementLists, CursorQuery, ListedCursor, Liste
 pub use state::sequences::SequenceCache;
 pub use state::session::SessionState;
 pub use upcalls::Executor;
+pub use upgrade::cluster_version_error;
 
 /// One row: as many values as there are columns.
 pub type Row = Vec<quorate_types::Value>;

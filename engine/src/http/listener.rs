@@ -1,5 +1,6 @@
 //! Accepts HTTP connections and gives each a task.
 
+use super::certificate::HttpCertificates;
 use super::console::Demo;
 use super::logins::ConsoleLogins;
 use super::probes::HealthProbes;
@@ -66,7 +67,7 @@ pub(super) struct HttpListenerState {
     pub(super) is_loopback: bool,
     pub(super) logins: ConsoleLogins,
     pub(super) probes: HealthProbes,
-    certificates: Option<ServerCertificates>,
+    certificates: Option<HttpCertificates>,
 }
 
 impl HttpListenerState {
@@ -92,6 +93,7 @@ impl HttpListener {
             let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
             return Err(Error::of_kind(ErrorKind::Config, message));
         }
+        let certificates = certificates.map(|source| HttpCertificates::new(node, source));
         HttpListener::start(address, HostNode::Node(node.clone()), options.names.clone(), certificates).await
     }
 
@@ -120,10 +122,13 @@ impl HttpListener {
         address: SocketAddr,
         host: HostNode,
         names: Vec<String>,
-        certificates: Option<ServerCertificates>,
+        certificates: Option<HttpCertificates>,
     ) -> Result<HttpListener> {
         let (socket, site, key) = HttpListener::open(address, host, names, certificates).await?;
         let (address, runtime, stop) = (socket.local_addr()?, site.runtime.clone(), CancellationToken::new());
+        if !site.is_loopback {
+            drop(runtime.spawn(stop.clone().run_until_cancelled_owned(keep_certificate_saved(site.clone(), address))));
+        }
         drop(runtime.spawn(stop.clone().run_until_cancelled_owned(accept_all(socket, site))));
         Ok(HttpListener { address, key, _stop: stop.drop_guard() })
     }
@@ -132,7 +137,7 @@ impl HttpListener {
         address: SocketAddr,
         host: HostNode,
         names: Vec<String>,
-        certificates: Option<ServerCertificates>,
+        certificates: Option<HttpCertificates>,
     ) -> Result<(TcpListener, Arc<HttpListenerState>, ConsoleKey)> {
         let socket = TcpListener::bind(address).await.map_err(|error| {
             Error::of_kind(ErrorKind::Io, format!("cannot listen for HTTP on {address}: {error}")).with_source(error)
@@ -161,6 +166,12 @@ impl HttpListener {
     #[must_use]
     pub fn key(&self) -> &ConsoleKey {
         &self.key
+    }
+}
+
+async fn keep_certificate_saved(site: Arc<HttpListenerState>, address: SocketAddr) {
+    if let Some(certificates) = &site.certificates {
+        certificates.keep_saved(address.ip()).await;
     }
 }
 

@@ -1,8 +1,10 @@
 //! The logins of the console, kept in the node's memory under random cookies, and the check of passwords.
 //!
-//! Without a quorum, roles are those of the newest catalog that the node has seen.
+//! Without a quorum, roles are those of the newest catalog that the node has seen. A node that has seen none since its
+//! start admits nobody to the console, and to `/metrics` the monitors that it has saved.
 
 use super::ticket::{ConsoleKey, LoginTicket, hex};
+use crate::node::Node;
 use crate::server::FailedLogins;
 use crate::session::Gateway;
 use lru::LruCache;
@@ -10,7 +12,7 @@ use parking_lot::Mutex;
 use quorate_exec::password::{self, SALT_BYTES};
 use quorate_exec::wall_to_pg;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_planner::catalog::{CatalogView, Role};
+use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Role};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
@@ -37,6 +39,14 @@ pub(super) struct ConsoleLogin {
     until: Instant,
     /// The outcome of its last action, for the next page.
     pub(super) outcome: Option<Result<String, String>>,
+}
+
+/// The outcome of a login for `/metrics`.
+pub(super) enum MetricsAccess {
+    Granted,
+    /// The password is right, but the role is no member of `pg_monitor`.
+    Forbidden,
+    Unauthorized,
 }
 
 pub(super) struct ConsoleLogins {
@@ -72,23 +82,39 @@ impl ConsoleLogins {
         from: IpAddr,
         [role, database, given]: [&str; 3],
     ) -> Option<String> {
-        let (_, role) = self.authenticate(gateway, from, role, given).await?;
+        self.attempts.throttle_attempt(from, role).await;
+        let view = catalog(gateway).await?;
+        let role = self.authenticate(&view, from, role, given).await?;
         Some(self.open(&role.name, database, role.verifier.clone()))
     }
 
-    /// The role and its catalog, if it may log in with this password. Guessing is slowed down as at the SQL listener.
-    pub(super) async fn authenticate(
-        &self,
-        gateway: &Gateway,
-        from: IpAddr,
-        name: &str,
-        given: &str,
-    ) -> Option<(Arc<CatalogView>, Arc<Role>)> {
+    /// Whether a visitor with this name and password may read the metrics.
+    pub(super) async fn check_monitor(&self, node: &Node, from: IpAddr, name: &str, given: &str) -> MetricsAccess {
         self.attempts.throttle_attempt(from, name).await;
-        let view = catalog(gateway).await?;
-        let role = self.role_allowed_to_log_in(&view, name);
-        let (role, given) = (role.cloned(), given.to_owned());
+        let Some(view) = catalog(&node.gateway()).await else {
+            let saved = node.saved_monitor(name).filter(|monitor| !self.has_expired(monitor.valid_until));
+            let fits = self.check_password(saved.map(|monitor| monitor.verifier), from, name, given).await;
+            return if fits { MetricsAccess::Granted } else { MetricsAccess::Unauthorized };
+        };
+        match self.authenticate(&view, from, name, given).await {
+            Some(role) if ActingRole::new(&view, DatabaseId::default(), role.id).can_see_other_sessions() => {
+                MetricsAccess::Granted
+            }
+            Some(_) => MetricsAccess::Forbidden,
+            None => MetricsAccess::Unauthorized,
+        }
+    }
+
+    /// The role, if it may log in with this password.
+    async fn authenticate(&self, view: &CatalogView, from: IpAddr, name: &str, given: &str) -> Option<Arc<Role>> {
+        let role = self.role_allowed_to_log_in(view, name).cloned();
         let verifier = role.as_ref().and_then(|role| role.verifier.clone());
+        self.check_password(verifier, from, name, given).await.then_some(role?)
+    }
+
+    /// Whether the password fits. Failures are counted, so that guessing is slowed down as at the SQL listener.
+    async fn check_password(&self, verifier: Option<String>, from: IpAddr, name: &str, given: &str) -> bool {
+        let given = given.to_owned();
         let fits = move || match verifier {
             Some(verifier) => password::matches_password(&verifier, &given),
             None => {
@@ -100,16 +126,19 @@ impl ConsoleLogins {
         if self.runtime.run_blocking(fits).await != Some(true) {
             self.attempts.record_failure(from, name);
             tracing::info!(role = name, %from, "a login over HTTP was refused");
-            return None;
+            return false;
         }
         self.attempts.record_success(from, name);
-        Some((view, role?))
+        true
     }
 
     /// The role of this name, if it may log in with a password now.
     fn role_allowed_to_log_in<'v>(&self, view: &'v CatalogView, name: &str) -> Option<&'v Arc<Role>> {
-        let now = wall_to_pg(self.runtime.wall_clock_micros());
-        view.role_named(name).filter(|role| role.login && role.record.valid_until.is_none_or(|until| until >= now))
+        view.role_named(name).filter(|role| role.login && !self.has_expired(role.record.valid_until))
+    }
+
+    fn has_expired(&self, valid_until: Option<i64>) -> bool {
+        valid_until.is_some_and(|until| until < wall_to_pg(self.runtime.wall_clock_micros()))
     }
 
     fn open(&self, role: &str, database: &str, verifier: Option<String>) -> String {

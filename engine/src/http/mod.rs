@@ -4,6 +4,7 @@
 //!   listener.rs ── connection ──► routes.rs ──► probes.rs    /livez  /healthz  /readyz  /metrics
 //!   plain or TLS                  Host, Origin  logins.rs    passwords, one-time addresses (ticket.rs), cookies
 //!    slots.rs: limit                             console/     pages, each made of SQL that runs as the visitor's role
+//!    certificate.rs: also without a majority
 //! ```
 //! |                   | loopback listener | other listener |
 //! |---|---|---|
@@ -15,6 +16,7 @@
 //! Invariant: a GET changes nothing; a POST needs our origin and, but for the login, the token of the visitor's pages.
 //! Invariant: pages load nothing from elsewhere, and hold no inline script.
 
+mod certificate;
 mod console;
 mod listener;
 mod logins;

@@ -1,6 +1,7 @@
 //! The answers for machines: `/livez`, `/readyz` and `/metrics`.
 
 use super::listener::HttpListenerState;
+use super::logins::MetricsAccess;
 use super::routes::{HttpPeer, HttpResponse, response_with_type, text_response, with_header};
 use crate::node::Node;
 use hyper::StatusCode;
@@ -8,7 +9,6 @@ use hyper::header::WWW_AUTHENTICATE;
 use parking_lot::Mutex;
 use quorate_function::encode::base64_decode;
 use quorate_net::runtime::Instant;
-use quorate_planner::catalog::{ActingRole, DatabaseId};
 use std::time::Duration;
 
 /// How long one check waits for the oracle, and for the node to catch up.
@@ -44,7 +44,7 @@ pub(super) async fn readiness_response(site: &HttpListenerState, node: &Node, qu
     }
     if site.probes.0.lock().is_none_or(|answered| site.runtime.now() - answered > READINESS_GRACE_PERIOD) {
         reasons.push("no transaction can begin: the oracle does not answer".to_owned());
-        reasons.extend(node.outage().map(|outage| outage.to_string()));
+        reasons.extend(node.outage_report().map(|report| report.to_string()));
     }
     if form_urlencoded::parse(query.as_bytes()).any(|(name, _)| name == "caught-up") {
         reasons.extend(node.backlog(REQUEST_TIMEOUT).await);
@@ -76,17 +76,22 @@ pub(super) async fn metrics(
     if !site.is_loopback {
         let given =
             authorization.strip_prefix("Basic ").and_then(base64_decode).and_then(|it| String::from_utf8(it).ok());
-        let known = match given.as_deref().and_then(|given| given.split_once(':')) {
-            Some((role, password)) => site.logins.authenticate(&node.gateway(), visitor.from, role, password).await,
-            None => None,
+        let access = match given.as_deref().and_then(|given| given.split_once(':')) {
+            Some((role, password)) => site.logins.check_monitor(node, visitor.from, role, password).await,
+            None => MetricsAccess::Unauthorized,
         };
-        let Some((view, role)) = known else {
-            let refusal =
-                text_response(StatusCode::UNAUTHORIZED, "Give the name and the password of a member of pg_monitor.");
-            return with_header(refusal, WWW_AUTHENTICATE, "Basic realm=\"quorate\"");
-        };
-        if !ActingRole::new(&view, DatabaseId::default(), role.id).can_see_other_sessions() {
-            return text_response(StatusCode::FORBIDDEN, "This role is no member of pg_monitor.");
+        match access {
+            MetricsAccess::Granted => {}
+            MetricsAccess::Forbidden => {
+                return text_response(StatusCode::FORBIDDEN, "This role is no member of pg_monitor.");
+            }
+            MetricsAccess::Unauthorized => {
+                let refusal = text_response(
+                    StatusCode::UNAUTHORIZED,
+                    "Give the name and the password of a member of pg_monitor.",
+                );
+                return with_header(refusal, WWW_AUTHENTICATE, "Basic realm=\"quorate\"");
+            }
         }
     }
     let text = node.metrics().await.to_string();

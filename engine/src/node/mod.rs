@@ -46,8 +46,10 @@ mod snapshots;
 mod start;
 mod upkeep;
 
-pub use health::census::Outage;
 pub use health::metrics::Metrics;
+pub use health::outage::Outage;
+#[doc(hidden)]
+pub use health::outage::OutageReport;
 #[doc(hidden)]
 pub use health::{Health, StatusWarnings, Voters};
 pub use membership::TokenStatus;
@@ -388,7 +390,21 @@ impl Node {
     /// The members that this node cannot reach, if there are any. Answers without a quorum.
     #[must_use]
     pub fn outage(&self) -> Option<Outage> {
+        self.inner.find_outage().map(|report| report.outage).filter(Outage::misses_peer)
+    }
+
+    /// Like [`Node::outage`], with the members that have lost data. There is also a report if only this node has.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn outage_report(&self) -> Option<OutageReport> {
         self.inner.find_outage()
+    }
+
+    /// Whether the node has stopped because its data and that of its cluster have diverged. No restart mends that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_diverged(&self) -> bool {
+        matches!(self.inner.running.store.failure(), Some(quorate_storage::Error::Diverged(_)))
     }
 
     /// Why the node stopped itself, if it did: a failed or full disk (58030, 53100), damage (XX001).

@@ -183,6 +183,29 @@ impl ServerCertificates {
     }
 }
 
+#[cfg(feature = "http")]
+impl ServerCertificates {
+    /// The certificate that was shown last, even if a new one is due.
+    pub(crate) fn current(&self) -> Option<Arc<LoadedCertificate>> {
+        self.state.lock().shown.clone()
+    }
+
+    pub(crate) fn is_issued_by_cluster(&self) -> bool {
+        matches!(self.source, CertificateSource::Cluster(_))
+    }
+}
+
+#[cfg(feature = "http")]
+impl LoadedCertificate {
+    pub(crate) fn of_saved(saved: ServerCertificate) -> Result<LoadedCertificate> {
+        LoadedCertificate::new(saved, BTreeSet::new())
+    }
+
+    pub(crate) fn pem(&self) -> &ServerCertificate {
+        &self.from
+    }
+}
+
 async fn text(path: &Path) -> Result<String> {
     let failed = |error| Error::of_kind(ErrorKind::Config, format!("cannot read {}: {error}", path.display()));
     tokio::fs::read_to_string(path).await.map_err(failed)

@@ -60,6 +60,8 @@ mod socket;
 mod startup;
 
 #[cfg(feature = "http")]
+#[cfg(feature = "http")]
+pub(crate) use certificate::LoadedCertificate;
 pub(crate) use certificate::ServerCertificates;
 pub use descriptors::raise_file_limit;
 #[doc(hidden)]

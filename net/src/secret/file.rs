@@ -36,6 +36,12 @@ impl SecretFile {
         file.read().map(|_| file)
     }
 
+    /// A file that need not exist yet. Connections are refused while it cannot be used.
+    #[must_use]
+    pub fn unchecked(path: impl Into<PathBuf>) -> Self {
+        Self(path.into())
+    }
+
     /// A new secret: 256 random bits in hexadecimal.
     #[must_use]
     pub fn generate_secret(runtime: &Runtime) -> String {

@@ -38,7 +38,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
-{{/* Selects the nodes, and not the pod of the Job. */}}
+{{/* Selects the nodes, and not the pods of the Jobs. */}}
 {{- define "quorate.nodes" -}}
 {{ include "quorate.release" . }}
 app.kubernetes.io/component: node
@@ -69,9 +69,52 @@ app.kubernetes.io/component: node
   value: /etc/quorate/cluster-secret
 {{- end }}
 
-{{/* The fields that the nodes and the Job have in common. */}}
+{{- define "quorate.secretVolume" -}}
+- name: secret
+  secret:
+    secretName: {{ include "quorate.secret" . }}
+    defaultMode: 0440
+    items: [{ key: cluster-secret, path: cluster-secret }]
+{{- end }}
+
+{{/*
+The affinity of the values. In production no two nodes may share a machine: spreading alone lets a drain put them together, where
+they stay and may be the majority of every range.
+*/}}
+{{- define "quorate.affinity" -}}
+{{- $affinity := .Values.affinity | default dict | deepCopy -}}
+{{- if .Values.production -}}
+{{- $required := "requiredDuringSchedulingIgnoredDuringExecution" -}}
+{{- $selector := dict "matchLabels" (include "quorate.nodes" . | fromYaml) -}}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector -}}
+{{- $apart := $affinity.podAntiAffinity | default dict -}}
+{{- $_ := set $apart $required (append (get $apart $required | default list) $term) -}}
+{{- $_ := set $affinity "podAntiAffinity" $apart -}}
+{{- end -}}
+{{- with $affinity }}{{ toJson . }}{{ end -}}
+{{- end }}
+
+{{/*
+The StatefulSet is applied once with each of these strategies. In production the Job of rollout.yaml replaces the pods.
+
+Kubernetes refuses OnDelete beside the `rollingUpdate` that it has filled in by default, and server-side apply removes only fields
+that it owns. So the upgrade that turns `production` on first claims that field, with a partition that replaces no pod.
+*/}}
+{{- define "quorate.updateStrategies" -}}
+{{- if .Values.production }}
+{{- $present := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quorate.name" .) }}
+{{- $isServerSide := dig "metadata" "managedFields" list $present | toJson | contains "\"operation\":\"Apply\"" }}
+{{- if and $isServerSide (dig "spec" "updateStrategy" "rollingUpdate" dict $present) }}
+- { type: RollingUpdate, rollingUpdate: { partition: 100000 } }
+{{- end }}
+- { type: OnDelete{{ if not $isServerSide }}, rollingUpdate: null{{ end }} }
+{{- else }}
+- {}
+{{- end }}
+{{- end }}
+
+{{/* The fields that the nodes and the Jobs have in common. */}}
 {{- define "quorate.pod" -}}
-automountServiceAccountToken: false
 # The variables of a Service named quorate would begin like those of the flags.
 enableServiceLinks: false
 securityContext:
@@ -81,12 +124,6 @@ securityContext:
   fsGroup: 7432
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
-volumes:
-  - name: secret
-    secret:
-      secretName: {{ include "quorate.secret" . }}
-      defaultMode: 0440
-      items: [{ key: cluster-secret, path: cluster-secret }]
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}

@@ -18,7 +18,9 @@ spec:
         {{- include "quorate.release" . | nindent 8 }}
         app.kubernetes.io/component: init
     spec:
+      automountServiceAccountToken: false
       {{- include "quorate.pod" . | nindent 6 }}
+      volumes: {{- include "quorate.secretVolume" . | nindent 8 }}
       restartPolicy: OnFailure
       containers:
         - name: init

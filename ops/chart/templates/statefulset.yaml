@@ -1,4 +1,7 @@
 {{- $name := include "quorate.name" . }}
+{{- range $strategy := include "quorate.updateStrategies" . | fromYamlArray }}
+{{- with $ }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,6 +12,9 @@ spec:
   serviceName: {{ $name }}-nodes
   # No node is ready before a majority runs. Rollouts still replace one pod at a time.
   podManagementPolicy: Parallel
+  {{- with $strategy }}
+  updateStrategy: {{ toJson . }}
+  {{- end }}
   selector:
     matchLabels: {{- include "quorate.nodes" . | nindent 6 }}
   template:
@@ -18,7 +24,19 @@ spec:
       annotations: {{ toJson . }}
       {{- end }}
     spec:
+      automountServiceAccountToken: false
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       {{- include "quorate.pod" . | nindent 6 }}
+      volumes:
+        {{- include "quorate.secretVolume" . | nindent 8 }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+      {{- with include "quorate.affinity" . }}
+      affinity: {{ . }}
+      {{- end }}
       # Transactions get ten seconds, and then leaderships are handed over.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
@@ -47,10 +65,11 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: QUORATE_ADVERTISE
               value: $(POD).{{ include "quorate.domain" . }}
+            {{- $given := .Values.env | default dict }}
             - name: QUORATE_SQL_ADDR
-              value: 0.0.0.0:7432
+              value: {{ $given.QUORATE_SQL_ADDR | default "0.0.0.0:7432" | quote }}
             - name: QUORATE_HTTP_ADDR
-              value: 0.0.0.0:7480
+              value: {{ $given.QUORATE_HTTP_ADDR | default "0.0.0.0:7480" | quote }}
             {{- $env := dict "QUORATE_SQL_NAME" (include "quorate.sqlNames" .) "QUORATE_MAX_MEMORY" (include "quorate.memory" .) }}
             {{- if .Values.zones.locality }}
             {{- $_ := set $env "QUORATE_LOCALITY" "zone=$(ZONE)" }}
@@ -58,7 +77,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             {{- end }}
             {{- /* Server-side apply refuses a variable that is named twice. */}}
-            {{- range $variable, $value := mergeOverwrite $env (.Values.env | default dict) }}
+            {{- range $variable, $value := mergeOverwrite $env (omit $given "QUORATE_SQL_ADDR" "QUORATE_HTTP_ADDR") }}
             - name: {{ $variable }}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
             {{- end }}
@@ -90,6 +109,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /etc/quorate, readOnly: true }
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -100,3 +122,5 @@ spec:
         {{- end }}
         resources:
           requests: { storage: {{ quote .Values.storage.size }} }
+{{- end }}
+{{- end }}

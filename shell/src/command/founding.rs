@@ -33,10 +33,15 @@ pub(super) struct AccidentalFoundingGuard {
     is_in_doubt: bool,
 }
 
+/// Whether the directory is that of a member of some cluster.
+pub(super) fn has_identity(directory: &Path) -> bool {
+    directory.join("identity/node.crt").exists()
+}
+
 /// Refuses a directory that is not as expected, before anything is written.
 pub(super) fn check(directory: &Path, expected: ExpectedDirectoryState) -> Result<AccidentalFoundingGuard, Failure> {
     let note = directory.join(DOUBT_MARKER_FILE_NAME);
-    let has_identity = directory.join("identity/node.crt").exists();
+    let has_identity = has_identity(directory);
     match (std::fs::read_to_string(&note), expected) {
         (Ok(_), ExpectedDirectoryState::New) => std::fs::remove_file(note)?,
         (Ok(from), _) => return Err(accidental_founding_error(directory, from.trim())),

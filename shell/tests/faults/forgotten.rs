@@ -140,6 +140,22 @@ async fn a_follower_without_its_state_rejoins() {
     second_rejoins(&mut cluster, 100).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
+async fn every_node_names_the_majority_that_has_lost_data() {
+    let mut cluster = filled().await;
+    cluster.servers[..2].iter_mut().for_each(Server::kill);
+    for server in &mut cluster.servers[..2] {
+        std::fs::remove_dir_all(server.directory.join("state")).unwrap();
+        server.start(None);
+    }
+    for server in &cluster.servers {
+        status_says(server, "Not available. 1 of 3 nodes are up. Nodes 1, 2 have lost data").await;
+        status_says(server, "a restart does not help").await;
+        assert_eq!(quorate(&["cluster", "nodes"], &server.directory).matches("forgotten").count(), 2);
+    }
+}
+
 #[tokio::test]
 async fn a_lone_node_without_its_state_does_not_start() {
     let root = tempfile::tempdir().unwrap();

@@ -83,6 +83,24 @@ fn a_hangup_stops_no_node() {
 }
 
 #[test]
+fn a_member_outlasts_names_that_cannot_be_looked_up() {
+    let root = tempfile::tempdir().unwrap();
+    let directory = root.path().join("n1");
+    let start = |flag, value| run(["start", text(&directory), flag, value]).code;
+    assert_eq!(start("--advertise", "no such host"), 2, "a new node is told of its mistake");
+    WatchedNode::start(&directory, None).token();
+
+    let log = root.path().join("log");
+    let flags = ["--advertise", "no such host", "--http-addr", "off"];
+    let waiting = WatchedNode::telling(std::fs::File::create(&log).unwrap().into(), &directory, &flags);
+    until(|| std::fs::read_to_string(&log).unwrap().contains("waits until its own name"));
+    assert_eq!(waiting.terminate(), 0);
+
+    // The unit starts a node again after this code.
+    assert_eq!(start("--peer", "2=no such host:7433"), 3);
+}
+
+#[test]
 #[ignore = "needs IPv6: .ci/run runs it"]
 fn nodes_join_over_ipv6() {
     if !quorate_tests::has_prerequisite("IPv6", std::net::UdpSocket::bind("[::1]:0").is_ok()) {

@@ -6,7 +6,7 @@ use std::path::Path;
 const FOLDER: &str = "engine/exec/src";
 
 /// From the bottom up, one layer in a line. The head of the crate describes them.
-const ORDER: &str = "broadcast change retry records memory hashed clock notice authority settings
+const ORDER: &str = "broadcast change retry upgrade records memory hashed clock notice authority settings
     catalog subscription cells keys layout key_changes program
     notify monitor cluster statistics state
     eval spill key_spans sequence analyze estimate

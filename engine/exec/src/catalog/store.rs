@@ -17,6 +17,7 @@
 
 use super::write_change_stamp;
 use crate::retry::run_txn_with_retries;
+use crate::upgrade::cluster_version_error;
 pub use quorate_planner::catalog::NameKind;
 use quorate_planner::catalog::{
     DEFAULT_TEMPLATE, Database, DatabaseId, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE,
@@ -229,5 +230,5 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
 fn version_required_error(descriptor: &Descriptor, feature: Feature) -> Error {
     let (noun, name, version) = (descriptor.noun(), descriptor.name().display_name().to_owned(), feature.min_version());
     let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
-    Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
+    cluster_version_error(message)
 }

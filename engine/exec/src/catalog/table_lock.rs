@@ -19,6 +19,7 @@
 use super::gates::{ACCESS_SHARE_LEVEL, ROW_EXCLUSIVE_LEVEL, ROW_SHARE_LEVEL};
 use super::store::descriptor_key;
 use super::table_spans;
+use crate::upgrade::cluster_version_error;
 use quorate_planner::catalog::{CatalogView, TableId};
 use quorate_planner::parser::TableLockMode;
 use quorate_storage::Feature;
@@ -98,5 +99,5 @@ pub fn require_named_locks(client: &Client, what: &str) -> Result<()> {
         return Ok(());
     }
     let message = format!("{what} need cluster version {}", Feature::NamedLocks.min_version());
-    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+    Err(cluster_version_error(message))
 }

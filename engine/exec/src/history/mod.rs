@@ -31,6 +31,7 @@ pub(crate) use timeline::{
 };
 
 use crate::catalog::store::descriptor_key;
+use crate::upgrade::cluster_version_error;
 use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, Transaction, TxnId, TxnOptions};
 use quorate_types::Value;
@@ -51,7 +52,7 @@ fn require_feature(client: &Client, feature: Feature, what: &str) -> Result<()> 
         return Ok(());
     }
     let message = format!("{what} needs cluster version {}", feature.min_version());
-    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+    Err(cluster_version_error(message))
 }
 
 /// Begins a transaction that reads the newest state.

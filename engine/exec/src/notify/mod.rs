@@ -20,6 +20,7 @@ mod slot;
 pub use channels::{ListenChange, NotificationInbox, SessionChannels};
 pub use hub::NotificationHub;
 
+use crate::upgrade::cluster_version_error;
 use quorate_planner::catalog::DatabaseId;
 use quorate_storage::Feature;
 use quorate_txn::{Client, Transaction};
@@ -72,6 +73,8 @@ pub(crate) async fn send(
     }
     require_cluster_version(sender.client)?;
     let value = slot::encode(sender.database, sender.process_id, channel, payload);
+    // The keys are among those of the catalog, which no full disk refuses. But any role may notify without end.
+    txn.count_as_deletions(slot::span());
     txn.put_blind(sender.channels.next_key(), value);
     Ok(txn.spill_if_needed().await?)
 }
@@ -81,5 +84,5 @@ fn require_cluster_version(client: &Client) -> Result<()> {
         return Ok(());
     }
     let message = format!("notifications need cluster version {}", Feature::Changes.min_version());
-    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+    Err(cluster_version_error(message))
 }

@@ -7,9 +7,11 @@
 mod restore;
 pub(crate) mod work;
 
+use crate::backup::read::point_at_age;
 use crate::backup::{Archive, ArchiveAccess, StoreLocation, display_url, inspect};
 use crate::error::{Error, Result, SqlState};
 use crate::job::{self, OwnedJob};
+use crate::past::past_wall_time;
 use crate::session::cancel::StopHandle;
 use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::statement::execution::Execution;
@@ -18,7 +20,8 @@ use crate::session::{ColumnDesc, CommandTag, Notice, Row, Session};
 use quorate_exec::backup::records::{
     self, BackupJobParams, JobState, NamedBackupStore, PointInTime, RestoreJobParams, StoredJob, StoredRecord,
 };
-use quorate_exec::{pg_to_wall, run_txn_with_retries, wall_to_pg};
+use quorate_exec::cluster_version_error;
+use quorate_exec::{run_txn_with_retries, wall_to_pg};
 use quorate_planner::parser::AsOf;
 use quorate_planner::parser::maintenance::{
     BackupStatement, BackupStoreRef, BackupStoreSpec, MaintenanceStatement, RestoreStatement,
@@ -148,7 +151,7 @@ impl Session {
             self.pause(STARTUP_POLL_SCHEDULE.0).await;
         }
         let message = format!("{tag} needs cluster version {}", feature.min_version());
-        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+        Err(cluster_version_error(message))
     }
 
     /// Runs the statements that need no job.
@@ -338,15 +341,18 @@ impl Session {
         found.map(Some).ok_or_else(missing)
     }
 
-    fn resolve_as_of(&self, as_of: Option<AsOf>) -> Result<Option<PointInTime>> {
-        let now = self.gateway.runtime.wall_clock_micros();
-        match as_of {
-            None => Ok(None),
-            Some(AsOf::Id(id)) => Ok(Some(PointInTime::Id(id))),
-            Some(AsOf::Ago(age)) => Ok(Some(PointInTime::Time(now.saturating_sub(age.unsigned_abs())))),
-            Some(AsOf::Time(time)) if pg_to_wall(time) <= now => Ok(Some(PointInTime::Time(pg_to_wall(time)))),
-            Some(_) => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "AS OF SYSTEM TIME lies in the future")),
-        }
+    /// The moment of AS OF: in the history of this cluster if `is_in_history` is set, and else in a store.
+    async fn resolve_as_of(&self, as_of: Option<AsOf>, is_in_history: bool) -> Result<Option<PointInTime>> {
+        let client = &self.gateway.client;
+        Ok(Some(match as_of {
+            None => return Ok(None),
+            Some(AsOf::Id(id)) => PointInTime::Id(id),
+            Some(AsOf::Ago(age)) if is_in_history => point_at_age(client, age.unsigned_abs()).await?,
+            Some(AsOf::Ago(age)) => {
+                PointInTime::Time(client.oracle().agreed_time_micros().saturating_sub(age.unsigned_abs()))
+            }
+            Some(AsOf::Time(time)) => PointInTime::Time(past_wall_time(client, time)?),
+        }))
     }
 
     async fn create_job(&self, work: JobState, text: &str) -> Result<(OwnedJob, StoredJob)> {
@@ -372,7 +378,8 @@ impl Session {
     async fn back_up(&mut self, backup: &BackupStatement, text: &str, stop: &mut StopHandle) -> Result<Vec<Row>> {
         let BackupStatement { store, database, full, as_of, every, keep } = backup;
         let (store, database) = (self.accessible_store(store).await?, self.database_named(database.as_deref()).await?);
-        let (gateway, as_of) = (self.gateway.clone(), self.resolve_as_of(*as_of)?);
+        let gateway = self.gateway.clone();
+        let as_of = self.resolve_as_of(*as_of, true).await?;
         let relays = every.is_none().then_some(&gateway.jobs.relays);
         let opening = Archive::open(&store, ArchiveAccess::Write, &gateway.runtime, relays);
         let archive =
@@ -409,7 +416,8 @@ impl Session {
             None => None,
         };
         let (source, selection) = (restore.source.clone(), restore.selection.clone());
-        let (as_of, schemas) = (self.resolve_as_of(restore.as_of)?, self.path.schemas.clone());
+        let as_of = self.resolve_as_of(restore.as_of, store.is_none()).await?;
+        let schemas = self.path.schemas.clone();
         let work = RestoreJobParams { store, source, as_of, selection, schemas };
         let (job, stored) = self.create_job(JobState::Restore(work.clone()), text).await?;
         let restored = restore::run(&self.gateway, &job, &stored, &work, stop).await;

@@ -162,8 +162,10 @@ pub(super) async fn page(site: &HttpListenerState, kind: PageKind, login: &Conso
 
 /// Whether the node knows that no session can begin.
 fn lacks_quorum(node: &Node) -> bool {
-    node.outage()
-        .is_some_and(|outage| outage.unavailable.iter().any(|id| [ORACLE_RANGE.0, CATALOG_RANGE.0].contains(id)))
+    node.outage_report().is_some_and(|report| match report.outage.unavailable.as_slice() {
+        [] => report.lacks_majority(),
+        ranges => ranges.iter().any(|id| [ORACLE_RANGE.0, CATALOG_RANGE.0].contains(id)),
+    })
 }
 
 async fn body(node: &Node, kind: PageKind, login: &ConsoleLogin, fields: FormFields) -> Result<Markup, Error> {

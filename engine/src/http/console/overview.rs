@@ -99,12 +99,17 @@ fn status_banner(state: &str, sentences: &str) -> Markup {
 /// The content of every page while no query can run: this node's local knowledge.
 pub(super) fn no_quorum_page(node: Option<&Node>, login: &ConsoleLogin) -> Markup {
     let Some(node) = node else { return status_banner("bad", "Not available. No node runs.") };
-    let Some(outage) = node.outage() else {
+    let Some(report) = node.outage_report() else {
         return status_banner("warn", "No answer in time. The queries of this page took too long; it tries again.");
     };
-    let (all, up) = (outage.members.len(), outage.members.iter().filter(|(.., is_up)| *is_up).count());
+    let (all, up) = (report.outage.members.len(), report.live_nodes());
+    let advice = if report.lost_data.is_empty() {
+        "Nothing that was committed is lost: start the missing nodes"
+    } else {
+        report.advice()
+    };
     let sentences = format!(
-        "Not available. {up} of {all} nodes are up. {outage} Nothing that was committed is lost: start the missing nodes. \
+        "Not available. {up} of {all} nodes are up. {report} {advice}. \
          Until then, the console shows what this node knows by itself."
     );
     let gateway = node.gateway();
@@ -125,8 +130,8 @@ pub(super) fn no_quorum_page(node: Option<&Node>, login: &ConsoleLogin) -> Marku
             h2 { "Nodes" }
             .scroll { table {
                 thead { tr { th { "Node" } th { "Status" } th { "Address" } } }
-                tbody { @for (id, address, is_up) in &outage.members {
-                    tr { td { (id) } td { (if *is_up { badge("ok", "live") } else { badge("bad", "down") }) } td.rest { code { (address) } } }
+                tbody { @for (id, address, status) in report.members() {
+                    tr { td { (id) } td { (badge(if status == "live" { "ok" } else { "bad" }, status)) } td.rest { code { (address) } } }
                 } }
             } }
         }

@@ -1,19 +1,13 @@
-//! A node's census of all ranges and nodes, with a quorum and without one.
+//! A node's census of all ranges and nodes.
 
 use crate::error::Result;
 use crate::node::NodeInner;
 use quorate_sort::IndirectSort;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
-use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span};
 use quorate_txn::router::{DirectoryReply, DirectoryRequest};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::net::SocketAddr;
 use std::sync::Arc;
-
-/// Maximum number of ranges that an [`Outage`] names in its text.
-const MAX_RANGES_IN_OUTAGE_TEXT: usize = 8;
 
 /// All ranges, and the nodes that answered just now.
 pub(in crate::node) struct RangeCensus {
@@ -64,55 +58,7 @@ pub(in crate::node) fn has_majority(range: &RangeDescriptor, nodes: &BTreeSet<No
     })
 }
 
-/// Members that a node cannot reach, from its own knowledge: finding this out needs no quorum.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Outage {
-    /// All members by id: where each is dialled, and whether it is connected.
-    pub members: Vec<(u64, String, bool)>,
-    /// The ranges with a replica on this node that lack a majority.
-    pub unavailable: Vec<u64>,
-}
-
-impl fmt::Display for Outage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let missing = self.members.iter().filter(|(.., connected)| !connected);
-        let missing: Vec<String> = missing.map(|(id, address, _)| format!("node {id} at {address}")).collect();
-        write!(f, "No answer from {}.", missing.join(", "))?;
-        let named: Vec<String> =
-            self.unavailable.iter().take(MAX_RANGES_IN_OUTAGE_TEXT).map(|id| format!("r{id}")).collect();
-        match self.unavailable.len() - named.len() {
-            _ if named.is_empty() => Ok(()),
-            0 => write!(f, " Without a majority: {}.", named.join(", ")),
-            more => write!(f, " Without a majority: {} and {more} more ranges.", named.join(", ")),
-        }
-    }
-}
-
 impl NodeInner {
-    pub(in crate::node) fn find_outage(&self) -> Option<Outage> {
-        let (connected, addresses) = (self.connected_intact_nodes(), self.members.addresses());
-        if addresses.keys().all(|node| connected.contains(node)) {
-            return None;
-        }
-        let listed = |all: &[SocketAddr]| all.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
-        let others = addresses.iter().map(|(node, all)| (node.0, listed(all), connected.contains(node)));
-        let mut members: Vec<_> = others.chain([(self.id.0, self.advertised.join(","), true)]).collect();
-        members.indirect_sort();
-        let undamaged = &connected - &self.damaged_nodes();
-        let damaged = BTreeMap::from_iter(self.running.store.damaged_replicas());
-        let is_available = |view: &ReplicaView| {
-            // A damaged voter may be unable to lead, or to bring a healthy one up to date.
-            let is_led = match view.role {
-                Role::Follower(leader) => leader.is_some_and(|leader| connected.contains(&leader)),
-                Role::Leader | Role::Candidate => !damaged.contains_key(&view.descriptor.id),
-            };
-            has_majority(&view.descriptor, if is_led { &connected } else { &undamaged })
-        };
-        let ranges = self.running.store.all_views().into_iter().filter(|view| !is_available(view));
-        let unavailable = ranges.map(|view| view.descriptor.id.0).collect();
-        Some(Outage { members, unavailable })
-    }
-
     /// The descriptors in the directory, by key.
     pub(in crate::node) async fn directory_ranges(&self) -> Result<Vec<RangeDescriptor>> {
         let mut listed: Vec<RangeDescriptor> = Vec::new();

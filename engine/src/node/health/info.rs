@@ -13,6 +13,7 @@ use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared_transactions};
 use quorate_exec::cluster::{ClusterWarning, SettingStatus, SplitRequest, TrustPolicy, not_cluster_node_error};
+use quorate_exec::cluster_version_error;
 use quorate_exec::monitor::{Monitor, MonitorReplies, MonitorRequest};
 use quorate_net::identity::ServerCertificate;
 use quorate_sort::IndirectSort;
@@ -439,6 +440,6 @@ impl NodeInner {
             return Ok(());
         }
         let message = format!("{what} needs cluster version {}", feature.min_version());
-        Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+        Err(cluster_version_error(message))
     }
 }

@@ -60,6 +60,7 @@ pub(super) struct MetricReadings {
     elections: u64,
     store_bytes: u64,
     space: Option<DiskSpace>,
+    refuses_writes: bool,
     process: Option<Process>,
 }
 
@@ -105,10 +106,11 @@ impl NodeInner {
         let peers: BTreeMap<_, _> =
             self.members.addresses().into_keys().map(|node| (node.0, round_trip(node))).collect();
         let wanted = voter_count_for(self.settings().replication_factor().min(peers.len() + 1));
+        let intact = self.connected_intact_nodes();
         let led = || views.iter().filter(|view| view.role == Role::Leader);
         let is_short = |view: &&quorate_storage::store::ReplicaView| {
             let voters = view.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
-            voters.filter(|voter| connected.contains(&voter.node)).count() < wanted
+            voters.filter(|voter| intact.contains(&voter.node)).count() < wanted
         };
         let mut commits =
             BTreeMap::from(["read only", "one range", "one round", "three-phase"].map(|path| (path.to_owned(), 0)));
@@ -129,11 +131,12 @@ impl NodeInner {
             asleep: views
                 .len()
                 .saturating_sub(store.awake_ranges().into_iter().filter_map(|range| store.view(range)).count()),
-            unavailable: views.iter().filter(|view| !has_majority(&view.descriptor, &connected)).count(),
+            unavailable: views.iter().filter(|view| !has_majority(&view.descriptor, &intact)).count(),
             under_replicated: led().filter(is_short).count(),
             elections: self.monitor.elections.load(Ordering::Relaxed),
             store_bytes: self.engine.size(),
             space: self.disk_space(),
+            refuses_writes: !self.nodes_refusing_writes().is_empty(),
             process: machine::Process::current(),
         }
     }
@@ -477,8 +480,9 @@ impl Metrics {
         self.add_scalar(Gauge, "quorate_scrub_start_timestamp_seconds", "When the newest scrub began.", began);
     }
 
-    fn add_machine(&mut self, MetricReadings { syncs, store_bytes, space, process, .. }: &MetricReadings) {
+    fn add_machine(&mut self, readings: &MetricReadings) {
         use MetricType::{Counter, Gauge};
+        let MetricReadings { syncs, store_bytes, space, refuses_writes, process, .. } = readings;
         self.add_duration_histogram("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
         self.add_scalar(
             Gauge,
@@ -498,6 +502,8 @@ impl Metrics {
             "Free space in it.",
             space.map(|it| it.available as f64),
         );
+        let refused = f64::from(*refuses_writes);
+        self.add_scalar(Gauge, "quorate_writes_refused", "Whether full disks make a range here refuse rows.", refused);
         self.add_scalar(Counter, "process_cpu_seconds", "CPU time of the process.", process.map(|it| it.cpu_seconds));
         self.add_scalar(
             Gauge,
@@ -534,6 +540,8 @@ impl Node {
         all.add_machine(&readings);
         all.add_memory(inner);
         all.add_damage(inner);
+        let help = "How far this node's wall clock is ahead of the median of all live nodes, or of its only peer.";
+        all.add_scalar(Gauge, "quorate_clock_offset_seconds", help, inner.clock_offset_seconds());
         all.add_scalar(
             Gauge,
             "quorate_spill_bytes",

@@ -7,9 +7,11 @@
 //! | `vitals.rs` | a node's report of its pauses, its disk and its links |
 //! | `prober.rs` | exchanges those reports, and routes around cut links |
 //! | `machines.rs` | the free space and the wall clock of each live node, which the probes also carry |
+//! | `clocks.rs` | compares those clocks |
 //! | `diagnosis.rs` | finds the sick nodes and the cut links in the reports (pure) |
 //! | `diagnosis_reporting.rs` | tells operators and sessions of the diagnosis |
-//! | `census.rs` | all ranges and nodes, with a quorum and without one |
+//! | `census.rs` | all ranges and nodes |
+//! | `outage.rs` | the silent nodes and those that have lost data, without a quorum |
 //! | `info.rs` | the cluster as SQL sessions see it |
 //! | `lagging.rs` | voters that do not keep up with their leaders |
 //! | `catch_up.rs` | whether a started node carries its replicas again, for rollouts |
@@ -25,6 +27,7 @@
 pub(super) mod catch_up;
 pub(super) mod census;
 mod checksum;
+mod clocks;
 pub(super) mod damage;
 mod diagnosis;
 pub(super) mod diagnosis_reporting;
@@ -33,6 +36,7 @@ pub(super) mod lagging;
 pub(super) mod machines;
 pub(super) mod metrics;
 pub(super) mod monitor;
+pub(super) mod outage;
 pub(super) mod prober;
 mod unfinished;
 mod vitals;

@@ -228,7 +228,12 @@ impl RaftTrafficGate {
 
     fn greet(self: &Arc<RaftTrafficGate>, node: NodeId) {
         let greeting = PositionExchange::for_node(node, self.store.positions());
-        if !greeting.is_supported_by_receiver(self.store.version()) || !self.peers.lock().greeted.insert(node) {
+        // A node that has forgotten has no position. It greets only to learn which of its peers have forgotten too.
+        let is_supported = match self.forgotten {
+            Some(_) => self.store.version().has(Feature::LogPositions),
+            None => greeting.is_supported_by_receiver(self.store.version()),
+        };
+        if !is_supported || !self.peers.lock().greeted.insert(node) {
             return;
         }
         let gate = self.clone();
@@ -250,6 +255,12 @@ impl RaftTrafficGate {
         finding: PositionCheck,
         theirs: PositionExchange,
     ) {
+        if self.forgotten.is_some() {
+            let forgetful = &mut self.peers.lock().forgetful;
+            forgetful.remove(&node);
+            forgetful.extend(theirs.own.is_none().then_some(node));
+            return;
+        }
         match (finding, self.check_own_position(theirs) == PositionCheck::Found) {
             (PositionCheck::Found, false) => return self.stop(stale_directory_error(node)),
             (PositionCheck::MissingAndVoted, true) if !planted("witness-overwritten") => {

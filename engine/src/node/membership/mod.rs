@@ -355,6 +355,11 @@ impl Membership {
         Ok((successor, Some(PemCertificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
     }
 
+    /// Whether a member has enrolled a successor, as it does after it has lost data.
+    pub(super) async fn has_successor(&self, node: NodeId) -> Result<bool> {
+        transaction!(self, |txn| { Ok(!scan(txn, records::successors_span(node)).await?.is_empty()) })
+    }
+
     /// Adds a member without a certificate; the caller vouches for it.
     pub(crate) async fn enrol(&self) -> Result<NodeId> {
         let now = self.runtime.wall_clock_micros();

@@ -171,6 +171,11 @@ pub(crate) fn successor_key(node: NodeId, ticket: u64) -> Vec<u8> {
     [[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'u'].as_slice(), &node.0.to_be_bytes(), &ticket.to_be_bytes()].concat()
 }
 
+/// The rows of all successors of a node.
+pub(crate) fn successors_span(node: NodeId) -> Span {
+    Span::new(successor_key(node, 0), successor_key(NodeId(node.0.saturating_add(1)), 0))
+}
+
 /// A candidate succeeds no node, and no node has the id 0.
 pub(crate) fn candidate_key(ticket: u64) -> Vec<u8> {
     successor_key(NodeId(0), ticket)

@@ -231,6 +231,7 @@ impl NodeInner {
             // The directory was copied, and the original is the member.
             let leaving = if census.answering.contains(&node) { self.id } else { node };
             check_dispensable(&census, leaving)?;
+            let has_lost_data = self.membership.has_successor(node).await?;
             let factor = self.settings().replication_factor();
             self.membership.set_member_lifecycle(leaving, MemberLifecycle::Removed, &BTreeSet::new(), factor).await?;
             if leaving == self.id {
@@ -238,7 +239,11 @@ impl NodeInner {
                 self.running.store.fail(StorageError::Diverged(reason));
                 return Ok(());
             }
-            let event = format!("node {} had lost data, and is replaced by node {}", node.0, self.id.0);
+            let event = if has_lost_data {
+                format!("node {} had lost data, and is replaced by node {}", node.0, self.id.0)
+            } else {
+                format!("node {} is replaced by node {}, which has joined under its name or address", node.0, self.id.0)
+            };
             tracing::warn!("{event}");
             self.monitor.history.record_event("node", event);
         }

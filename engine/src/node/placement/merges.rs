@@ -8,9 +8,10 @@
 //! changes only a few times.
 
 use super::NodeState;
-use crate::error::{Error, Result, SqlState};
+use crate::error::Result;
 use crate::node::NodeInner;
 use crate::node::upkeep::release_node_and_sleep;
+use quorate_exec::cluster_version_error;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::store::ReplicaView;
@@ -154,8 +155,7 @@ impl NodeInner {
     pub(in crate::node) async fn unpin_boundaries(&self, span: Span) -> Result<()> {
         if !self.running.store.version().has(Feature::Merges) {
             let message = format!("UNSPLIT needs cluster version {}", Feature::Merges.min_version());
-            let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
-            return Err(error.with_hint("Upgrade all nodes first."));
+            return Err(cluster_version_error(message));
         }
         let mut key = span.start;
         while key < span.end {

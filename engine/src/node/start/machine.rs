@@ -87,7 +87,9 @@ fn read_memory_limit(read: impl Fn(&Path) -> Option<String>) -> u64 {
     let kib = field("/proc/meminfo", "MemTotal:").and_then(|text| text.strip_suffix(" kB")?.parse::<u64>().ok());
     let group = field("/proc/self/cgroup", "0::/").unwrap_or_default();
     let root = Path::new("/sys/fs/cgroup");
-    let version_2 = Path::new(&group).ancestors().map(|group| root.join(group).join("memory.max"));
+    // Above `memory.high` the kernel throttles the process, which harms the cluster more than ending it would.
+    let limits_of = |group: &Path| ["memory.max", "memory.high"].map(|file| root.join(group).join(file));
+    let version_2 = Path::new(&group).ancestors().flat_map(limits_of);
     let files = version_2.chain([root.join("memory/memory.limit_in_bytes")]);
     let limits = files.filter_map(|file| read(&file)?.trim().parse().ok());
     limits.fold(kib.map_or(FALLBACK_MEMORY_BYTES, |kib| kib << 10), u64::min)
@@ -104,12 +106,13 @@ mod tests {
             ("/proc/self/cgroup", "0::/services/db\n"),
             ("/sys/fs/cgroup/services/db/memory.max", "max\n"),
             ("/sys/fs/cgroup/services/memory.max", "1000\n"),
+            ("/sys/fs/cgroup/services/db/memory.high", "800\n"),
         ];
         let with = |count: usize| {
             read_memory_limit(|path| {
                 files[..count].iter().find(|file| Path::new(file.0) == path).map(|file| file.1.to_owned())
             })
         };
-        assert_eq!([0, 3, 4].map(with), [FALLBACK_MEMORY_BYTES, 4096, 1000]);
+        assert_eq!([0, 3, 4, 5].map(with), [FALLBACK_MEMORY_BYTES, 4096, 1000, 800]);
     }
 }

@@ -3,6 +3,7 @@
 //! | file | job |
 //! |---|---|
 //! | `storage.rs` | opens the data directory or memory, and keeps the node's small files |
+//! | `file_sizes.rs` | fits the sizes of memtables, tables and log files to the disk |
 //! | `identity.rs` | gets the node's certificate, by founding or joining a cluster |
 //! | `deferred_transport.rs` | a transport that is bound after the layers above it |
 //! | `threads.rs` | creates the threads of the store, the engine and the network |
@@ -13,6 +14,7 @@
 //! | `simulated.rs` | starts the same node in a simulated world |
 
 pub(super) mod deferred_transport;
+mod file_sizes;
 pub(super) mod identity;
 pub(super) mod machine;
 pub(super) mod running;
@@ -198,7 +200,7 @@ pub(super) async fn start_as_release(
     RecoveryEpoch::of(&opened.place, id)?.check()?;
     let (seed, leases) = (runtime.random_u64(), options.leases);
     let is_in_memory = matches!(opened.place, NodeMetadataStore::Memory(_));
-    let checkpoint_bytes = if is_in_memory { IN_MEMORY_CHECKPOINT_LOG_BYTES } else { budget.flush_bytes() };
+    let checkpoint_bytes = opened.memtable_bytes.unwrap_or(IN_MEMORY_CHECKPOINT_LOG_BYTES);
     let mut settings = StoreSettings { seed, leases, checkpoint_bytes, ..StoreSettings::default() };
     if is_in_memory && options.network.is_none() {
         settings.queue = STANDALONE_QUEUE_CAPACITY;
@@ -213,6 +215,11 @@ pub(super) async fn start_as_release(
     if node.inner.running.transport.is_some() {
         node.inner.loads.use_process_cpu_time();
         node.inner.running.tasks.spawn(upkeep::names::run_name_resolver(Arc::downgrade(&node.inner)));
+        #[cfg(feature = "http")]
+        if !is_in_memory {
+            let saver = upkeep::scrape_credentials::run_monitor_saver(Arc::downgrade(&node.inner));
+            node.inner.running.tasks.spawn_long_running(saver);
+        }
     }
     node.inner
         .monitor
@@ -413,6 +420,8 @@ async fn connect(
     let own_name = names.remove(&id.0);
     members.set_names(names);
     let machines = Arc::new(MachineStates::new(id, runtime.clone()));
+    let clocks = machines.clone();
+    client.oracle().service().agreed_clock().compare_with(move || clocks.peer_clock_offsets(id));
     let prober = HealthProber::new(id, runtime.clone(), relay.clone(), store.clone(), machines.clone());
     let dispatch = Arc::new(Dispatcher {
         prober: prober.clone(),

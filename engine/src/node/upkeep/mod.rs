@@ -4,13 +4,18 @@
 //! | file | job |
 //! |---|---|
 //! | `aging.rs` | collects versions beyond the retention, and renews certificates |
+//! | `full_disk.rs` | measures the disk, keeps the ballast, and tells the gateway which disks are full |
 //! | `names.rs` | looks up the names of members that cannot be reached |
+//! | `scrape_credentials.rs` | saves the certificate and the verifiers that `/metrics` needs without a majority |
 //! | `space.rs` | frees the space of dropped tables and indexes, and of held history |
 //! | `statistics.rs` | keeps the statistics of tables fresh |
 //! | `temporary.rs` | drops temporary schemas that have lost their session |
 
 pub(super) mod aging;
+pub(super) mod full_disk;
 pub(super) mod names;
+#[cfg(feature = "http")]
+pub(super) mod scrape_credentials;
 pub(super) mod space;
 pub(super) mod statistics;
 pub(super) mod temporary;

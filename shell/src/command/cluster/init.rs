@@ -39,8 +39,7 @@ pub(super) struct InitArgs {
 
 /// The list of `--members` and `--cluster-secret`.
 pub(in crate::command) fn member_list(members: &[String], secret: &Path) -> Result<MemberList, Failure> {
-    MemberList::new(members, secret)
-        .map_err(|error| Failure { exit: ExitStatus::Usage, ..Failure::from_start_error(&error) })
+    MemberList::new(members, secret).map_err(|error| Failure::from_usage_error(&error))
 }
 
 pub(super) fn print_secret() -> Result<(), Failure> {

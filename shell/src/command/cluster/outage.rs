@@ -1,12 +1,12 @@
 //! `status` and `nodes` without a quorum, when no SQL session can begin.
 //!
-//! While a node misses other members, it keeps what it knows in `DIR/quorate.outage`. A command that was given the
+//! While a member is silent or has lost data, a node keeps what it knows in `DIR/quorate.outage`. A command that was given the
 //! directory falls back on that file. One that was given a URL gets the same facts as the DETAIL of its error.
 
 use super::{ClusterOutputFormat, CommandContext, OnlineSubcommand, print_rows};
 use crate::client::{Column, ColumnKind, RowCollector};
 use crate::exit::{ExitStatus, Failure};
-use quorate::node::{Node, Outage};
+use quorate::node::{Node, Outage, OutageReport};
 use serde_json::json;
 use std::convert::Infallible;
 use std::io::{self, Write};
@@ -17,10 +17,6 @@ use tokio::time::sleep;
 const OUTAGE_FILE_NAME: &str = "quorate.outage";
 /// Interval at which the node rewrites the file, and a command checks for it.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Advice for an operator whose nodes are missing.
-pub const MISSING_NODES_HINT: &str = "Start them again. If their addresses have changed, restart with --peer ID=HOST:PORT. \
-    If a majority is lost for good, see: quorate cluster recover --help";
 
 /// Keeps the file up to date while the node runs.
 pub async fn maintain_outage_file(node: &Node, directory: &Path) -> Infallible {
@@ -34,23 +30,33 @@ pub async fn maintain_outage_file(node: &Node, directory: &Path) -> Infallible {
             }
         }
         sleep(REFRESH_INTERVAL).await;
-        outage = node.outage();
+        outage = node.outage_report();
     }
 }
 
-fn write(directory: &Path, outage: Option<&Outage>) -> io::Result<()> {
+fn write(directory: &Path, report: Option<&OutageReport>) -> io::Result<()> {
     let path = directory.join(OUTAGE_FILE_NAME);
-    match outage {
-        Some(outage) => std::fs::write(path, json!([outage.members, outage.unavailable]).to_string()),
+    match report {
+        // Earlier releases read only the shorter form.
+        Some(OutageReport { outage, lost_data }) if lost_data.is_empty() => {
+            std::fs::write(path, json!([outage.members, outage.unavailable]).to_string())
+        }
+        Some(OutageReport { outage, lost_data }) => {
+            std::fs::write(path, json!([outage.members, outage.unavailable, lost_data]).to_string())
+        }
         None if path.exists() => std::fs::remove_file(path),
         None => Ok(()),
     }
 }
 
 /// A file that is half written counts as none.
-fn read(directory: &Path) -> Option<Outage> {
-    let (members, unavailable) = serde_json::from_slice(&std::fs::read(directory.join(OUTAGE_FILE_NAME)).ok()?).ok()?;
-    Some(Outage { members, unavailable })
+fn read(directory: &Path) -> Option<OutageReport> {
+    let content = std::fs::read(directory.join(OUTAGE_FILE_NAME)).ok()?;
+    let (members, unavailable, lost_data) = match serde_json::from_slice(&content) {
+        Ok((members, unavailable)) => (members, unavailable, Vec::new()),
+        Err(_) => serde_json::from_slice(&content).ok()?,
+    };
+    Some(OutageReport { outage: Outage { members, unavailable }, lost_data })
 }
 
 /// Awaits `asked`. Prints the node's outage report instead if `asked` hangs while the node reports ranges without a
@@ -65,23 +71,23 @@ pub(super) async fn await_or_report_outage(
     let unavailable = async {
         loop {
             sleep(REFRESH_INTERVAL).await;
-            if let Some(outage) = read(directory).filter(|outage| !outage.unavailable.is_empty()) {
-                return outage;
+            if let Some(report) = read(directory).filter(OutageReport::lacks_majority) {
+                return report;
             }
         }
     };
-    let outage = tokio::select! {
+    let report = tokio::select! {
         done = asked => match (done, read(directory)) {
-            (Err(failure), Some(outage)) if is_caused_by_outage(&failure, &outage) => outage,
+            (Err(failure), Some(report)) if is_caused_by_outage(&failure, &report) => report,
             (done, _) => return done,
         },
-        outage = unavailable => outage,
+        report = unavailable => report,
     };
-    let (nodes, live) = (outage.members.len(), outage.members.iter().filter(|(.., connected)| *connected).count());
-    let text = format!("Not available. {live} of {nodes} nodes are up. {outage} {MISSING_NODES_HINT}");
+    let (nodes, live) = (report.outage.members.len(), report.live_nodes());
+    let text = format!("Not available. {live} of {nodes} nodes are up. {report} {}", report.advice());
     match (what, what.query_args().format) {
         (OnlineSubcommand::Nodes(_), format) => {
-            print_rows("nodes", node_rows(&outage), format, context)?;
+            print_rows("nodes", node_rows(&report), format, context)?;
             context.print_progress(&text);
         }
         (_, ClusterOutputFormat::Table | ClusterOutputFormat::Csv) => writeln!(io::stdout(), "{text}")?,
@@ -91,7 +97,7 @@ pub(super) async fn await_or_report_outage(
                 "healthy": false,
                 "nodes": nodes,
                 "live_nodes": live,
-                "ranges_without_majority": outage.unavailable.len(),
+                "ranges_without_majority": report.outage.unavailable.len(),
                 "tolerated_failures": 0,
                 "text": text,
             });
@@ -102,20 +108,19 @@ pub(super) async fn await_or_report_outage(
 }
 
 /// Whether the missing nodes explain the failure. A node without a majority cannot make its certificate for TLS either.
-fn is_caused_by_outage(failure: &Failure, outage: &Outage) -> bool {
-    let live = outage.members.iter().filter(|(.., connected)| *connected).count();
+fn is_caused_by_outage(failure: &Failure, report: &OutageReport) -> bool {
     failure.exit == ExitStatus::TimedOut
-        || (failure.exit == ExitStatus::NoConnection && live * 2 < outage.members.len())
+        || (failure.exit == ExitStatus::NoConnection && report.live_nodes() * 2 < report.outage.members.len())
 }
 
-fn node_rows(outage: &Outage) -> RowCollector {
+fn node_rows(report: &OutageReport) -> RowCollector {
     let columns = vec![
         Column { kind: ColumnKind::Number, ..Column::text("node_id") },
         Column::text("address"),
         Column::text("status"),
     ];
-    let rows = outage.members.iter().map(|(id, address, connected)| {
-        [id.to_string(), address.clone(), if *connected { "live" } else { "down" }.to_owned()].map(Some).into()
-    });
+    let rows = report
+        .members()
+        .map(|(id, address, status)| [id.to_string(), address.to_owned(), status.to_owned()].map(Some).into());
     RowCollector { columns, rows: rows.collect() }
 }

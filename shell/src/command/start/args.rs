@@ -6,7 +6,7 @@ use clap::Args;
 use quorate::Isolation;
 use quorate::error::Error;
 use quorate::node::Locality;
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -175,7 +175,7 @@ pub struct StartArgs {
         hide_short_help = true,
         help_heading = "Cluster"
     )]
-    pub(super) peer: Vec<(u64, SocketAddr)>,
+    pub(super) peer: Vec<(u64, String)>,
     /// How long changed and deleted rows are kept (1h)
     ///
     /// For AS OF SYSTEM TIME. Sets the cluster's value if it has none yet; `quorate cluster settings` changes it.
@@ -263,9 +263,11 @@ fn parse_locality(text: &str) -> Result<Locality, String> {
     text.parse().map_err(|error: Error| error.hint().unwrap_or(error.message()).to_owned())
 }
 
-fn parse_peer(text: &str) -> Result<(u64, SocketAddr), String> {
+/// The host is looked up later, so that a name server that is down does not count as wrong usage.
+fn parse_peer(text: &str) -> Result<(u64, String), &'static str> {
     let parts = text.split_once('=').and_then(|(id, address)| Some((id.parse().ok()?, address)));
-    let (id, address) = parts.ok_or("name a node and its address: 2=10.0.0.2:7433")?;
-    let found = address.to_socket_addrs().map_err(|error| error.to_string())?.next();
-    Ok((id, found.ok_or("no such host")?))
+    let has_port = |address: &str| address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    let (id, address) =
+        parts.filter(|(_, address)| has_port(address)).ok_or("name a node and its address: 2=10.0.0.2:7433")?;
+    Ok((id, address.to_owned()))
 }

@@ -7,6 +7,7 @@
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
 //! With `--members`, an empty node first waits for its cluster.
+//! A member waits for its own name and does without the secret, because the unit starts no node again after exit 2.
 //! A node that has lost data stops and starts again within the process, until it has rejoined its cluster.
 //! `quorate cluster drain` has the effect of the first signal. SIGHUP has none.
 
@@ -29,8 +30,9 @@ use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::http::HttpListener;
 use quorate::node::{ClusterSettings, JoinToken, MemberList, MemoryBudget, Network, Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions, raise_file_limit};
+use std::collections::BTreeMap;
 use std::io::Write;
-use std::net::{SocketAddr, TcpListener, UdpSocket};
+use std::net::{SocketAddr, TcpListener, ToSocketAddrs as _, UdpSocket};
 use std::time::Duration;
 
 /// How long open transactions may go on when the node is asked to stop.
@@ -59,7 +61,22 @@ impl StartArgs {
 
     fn read_member_list(&self) -> Result<Option<MemberList>, Failure> {
         let Some(secret) = &self.cluster_secret else { return Ok(None) };
-        Ok(Some(member_list(&self.members, secret)?.known_as(self.name(self.node_addr))))
+        let list = if founding::has_identity(&self.dir) {
+            MemberList::for_member(&self.members, secret).map_err(|error| Failure::from_usage_error(&error))?
+        } else {
+            member_list(&self.members, secret)?
+        };
+        Ok(Some(list.known_as(self.name(self.node_addr))))
+    }
+
+    /// The addresses of `--peer`. A failure has an exit code after which a supervisor tries again.
+    fn resolve_peers(&self) -> Result<BTreeMap<u64, SocketAddr>, Failure> {
+        let resolve_peer = |(id, name): &(u64, String)| {
+            let found = name.to_socket_addrs().ok().and_then(|mut all| all.next());
+            let failure = || Failure::new(ExitStatus::NoConnection, format!("--peer {id}={name}: no such host"));
+            Ok((*id, found.ok_or_else(failure)?))
+        };
+        self.peer.iter().map(resolve_peer).collect()
     }
 
     fn memory_budget(&self) -> MemoryBudget {
@@ -85,19 +102,19 @@ impl StartArgs {
             return Err(Failure::new(ExitStatus::Usage, message));
         }
         let mut options = NodeOptions::directory(&self.dir);
-        // With a list the node waits for its name, in `start_node`.
+        // A node that gets no network here waits for its name, in `start_node`.
         if self.members.is_empty() || self.advertise.is_none() {
-            let advertised = self.advertise.as_deref().map(|text| resolve(text, self.node_addr.port())).transpose()?;
-            options = options.with_network(self.network(advertised));
+            match self.advertise.as_deref().map(|text| resolve(text, self.node_addr.port())).transpose() {
+                Ok(advertised) => options = options.with_network(self.network(advertised)),
+                Err(_) if founding::has_identity(&self.dir) => {}
+                Err(failure) => return Err(failure),
+            }
         }
         let (retention, dead_node_timeout) = (self.retention, self.dead_node_timeout);
         options.cluster = ClusterSettings { retention, dead_node_timeout, ..ClusterSettings::default() };
-        options
-            .cluster
-            .check()
-            .map_err(|error| Failure { exit: ExitStatus::Usage, ..Failure::from_start_error(&error) })?;
+        options.cluster.check().map_err(|error| Failure::from_usage_error(&error))?;
         options.locality = self.locality.clone().unwrap_or_default();
-        options.peers = self.peer.iter().copied().collect();
+        options.peers = self.resolve_peers()?;
         if let Some(text) = &self.join {
             let token: JoinToken = text.trim().parse().map_err(|error| {
                 Failure::new(ExitStatus::Usage, format!("the join token cannot be used: {error}"))
@@ -208,8 +225,14 @@ enum NodeExitReason {
     Restart,
 }
 
-/// Starts the node. With a list that may take any time, during which health checks are answered.
+/// Whether the start waits for the node's name or for its cluster, which may take any time.
+fn may_wait(options: &NodeOptions, list: Option<&MemberList>) -> bool {
+    options.network.is_none() || list.is_some()
+}
+
+/// Starts the node, and answers health checks if it [may wait](may_wait).
 async fn start_node(args: &StartArgs, mut options: NodeOptions, list: Option<&MemberList>) -> Result<Node, Failure> {
+    let waits = may_wait(&options, list);
     let starting = async {
         if let (None, Some(text)) = (&options.network, &args.advertise) {
             options.network =
@@ -223,7 +246,7 @@ async fn start_node(args: &StartArgs, mut options: NodeOptions, list: Option<&Me
     };
     tokio::select! {
         started = starting => started.map_err(|error| Failure::from_start_error(&error)),
-        Err(failure) = args.http_addr.listen_while_starting(), if list.is_some() => Err(failure),
+        Err(failure) = args.http_addr.listen_while_starting(), if waits => Err(failure),
     }
 }
 
@@ -235,10 +258,13 @@ async fn run_node(
     guard: AccidentalFoundingGuard,
     signals: &mut Signals,
 ) -> Result<NodeExitReason, Failure> {
+    let waits = may_wait(&options, list);
     let node = tokio::select! {
         started = start_node(args, options, list) => started?,
-        // A node that waits for its cluster has nothing to drain.
-        () = signals.next() => return list.map(|_| NodeExitReason::Drained).ok_or(Failure::already_reported(ExitStatus::NotDrained)),
+        // A node that waits has nothing to drain.
+        () = signals.next() => {
+            return waits.then_some(NodeExitReason::Drained).ok_or(Failure::already_reported(ExitStatus::NotDrained));
+        }
     };
     node.known_as(node.node_address().and_then(|bound| args.name(bound)));
     if let Some(level) = args.default_transaction_isolation {
@@ -256,7 +282,7 @@ async fn run_node(
         Err(failure) = guard.watch_for_foreign_dial(&node, &args.dir, founding::FOREIGN_DIAL_WATCH_PERIOD) => Err(failure),
         never = outage::maintain_outage_file(&node, &args.dir) => match never {},
         () = node.draining() => Ok(()),
-        why = node.failed() => Err(Failure::from_fatal_node_error(&why)),
+        why = node.failed() => Err(Failure::from_fatal_node_error(&why, node.has_diverged())),
         () = signals.next() => Ok(()),
     };
     if let Err(failure) = served {
@@ -307,7 +333,7 @@ async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
     print_message(format_args!("draining: {} SQL sessions", listener.sessions()));
     listener.shutdown(SHUTDOWN_GRACE_PERIOD).await;
     print_message("draining: handing over leaderships");
-    node.shutdown().await.map_err(|error| Failure::from_fatal_node_error(&error))?;
+    node.shutdown().await.map_err(|error| Failure::from_fatal_node_error(&error, node.has_diverged()))?;
     print_message("drained");
     Ok(())
 }
@@ -336,13 +362,16 @@ async fn announce_and_print_banner(
             print_message(format_args!(
                 "node {number} runs and waits for others: the cluster serves once a majority of its nodes runs"
             ));
-            if let Some(outage) = node.outage() {
-                print_message(format_args!("{outage} {}", outage::MISSING_NODES_HINT));
+            if let Some(report) = node.outage_report() {
+                print_message(format_args!("{report} {}", report.advice()));
             }
             introduced.await
         }
     };
-    let (text, password) = text.map_err(|error| Failure::from_start_error(&error))?;
+    let (text, password) = text.map_err(|error| match node.failure() {
+        Some(cause) => Failure::from_fatal_node_error(&cause, node.has_diverged()),
+        None => Failure::from_start_error(&error),
+    })?;
     // No client could log in without the password.
     let text = if context.global.quiet { password.unwrap_or_default() } else { text };
     let mut out = std::io::stdout().lock();

@@ -1,5 +1,7 @@
 //! The listener as programs see it. `tests/console/run.sh` tests the pages in a browser.
 
+mod restart;
+
 use quorate::Node;
 use quorate::http::HttpListener;
 use quorate::http::chart::Unit;

@@ -6,6 +6,7 @@
 use super::role::{role_of, roles_of};
 use crate::ddl::writer::CatalogWriter;
 use crate::notice::Notice;
+use crate::upgrade::cluster_version_error;
 use quorate_planner::catalog::access::acl::{Acl, AclChange, GrantRoles, ObjectClass, PUBLIC_ROLE, Rights};
 use quorate_planner::catalog::{ColumnId, DefaultAcl, Descriptor, Ownership, Relation, RoleId, SchemaId};
 use quorate_planner::parser::{GrantClauses, RoleSpec};
@@ -112,9 +113,7 @@ pub async fn grant_or_revoke_rights(
         {
             let message =
                 format!("the privilege MAINTAIN needs cluster version {}", Feature::NewerSchemas.min_version());
-            return Err(
-                Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
-            );
+            return Err(cluster_version_error(message));
         }
         let ownership = record_with_grant(writer, grant, &wanted, class, id, &grantees)?;
         writer.put_ownership(class, id, ownership).await?;

@@ -11,6 +11,7 @@ use crate::catalog::store::NameKind;
 use crate::ddl::writer::{CatalogWriter, name_taken_error};
 use crate::notice::Notice;
 use crate::settings::{self, canonical_name, join_list_value};
+use crate::upgrade::cluster_version_error;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::access::rights::DATABASE_OWNER_ROLE;
 use quorate_planner::catalog::{
@@ -127,7 +128,7 @@ fn require_pg16_role_support(writer: &CatalogWriter<'_, '_>, what: &str) -> Resu
         return Ok(());
     }
     let message = format!("{what} needs cluster version {}", Feature::NewerSchemas.min_version());
-    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+    Err(cluster_version_error(message))
 }
 
 /// CREATE ROLE.

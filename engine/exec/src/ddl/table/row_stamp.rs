@@ -3,6 +3,7 @@
 use crate::ddl::drop;
 use crate::ddl::writer::CatalogWriter;
 use crate::dml::xmin_stamp;
+use crate::upgrade::cluster_version_error;
 use quorate_planner::catalog::table::row_stamp::{XMIN_COLUMN_ID, XMIN_NAME};
 use quorate_planner::catalog::{ObjectAddress, Table, TableId};
 use quorate_storage::Feature;
@@ -34,8 +35,7 @@ pub async fn set(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_wanted: boo
 pub fn add(writer: &CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
     if !writer.context.client.version().has(Feature::RowStamps) {
         let message = format!("the option xmin needs cluster version {}", Feature::RowStamps.min_version());
-        let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
-        return Err(error.with_hint("Upgrade all nodes first."));
+        return Err(cluster_version_error(message));
     }
     // An earlier release may have given the id to another column.
     if table.next_column >= XMIN_COLUMN_ID.0 {

@@ -1,9 +1,10 @@
 //! Keeps the values of [`quorate_types::newer_values`] out of tables while the cluster has nodes that would misread them.
 
+use crate::upgrade::cluster_version_error;
 use quorate_planner::catalog::Table;
 use quorate_storage::Feature;
 use quorate_txn::Client;
-use quorate_types::error::{Error, Result, SqlState};
+use quorate_types::error::Result;
 use quorate_types::{Value, newer_values};
 
 /// Fails with 55000 if one of the rows that are to be written has such a value too early.
@@ -17,5 +18,5 @@ pub fn refuse_newer_values<'r>(client: &Client, table: &Table, rows: impl Iterat
         return Ok(());
     };
     let message = format!("this value of column \"{}\" needs cluster version {since}", column.name);
-    Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
+    Err(cluster_version_error(message))
 }

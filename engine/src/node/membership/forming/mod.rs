@@ -83,16 +83,29 @@ impl MemberList {
     /// # Errors
     /// A name is malformed, or the file cannot be used.
     pub fn new(names: impl IntoIterator<Item: AsRef<str>>, secret_file: impl Into<PathBuf>) -> Result<MemberList> {
-        let names =
-            names.into_iter().map(|name| canonical_host_port(name.as_ref())).collect::<Result<BTreeSet<_>>>()?;
-        if !(1..=MAX_LISTED_NODES).contains(&names.len()) {
-            return Err(configuration_error(format!("a list of members has 1 to {MAX_LISTED_NODES} names")));
-        }
+        let names = canonical_names(names)?;
         let secrets = SecretFile::open(secret_file).map_err(|error| {
             configuration_error(error.to_string())
                 .with_hint("It holds one secret a line; `quorate cluster secret` prints one.")
         })?;
-        Ok(MemberList { names: names.into_iter().collect(), secrets, own_name: None })
+        Ok(MemberList { names, secrets, own_name: None })
+    }
+
+    /// Like [`MemberList::new`], for a node that has joined already. It needs the secret only to admit others, so a file that
+    /// cannot be used causes a warning. The node admits others as soon as the file is back.
+    ///
+    /// # Errors
+    /// A name is malformed.
+    pub fn for_member(
+        names: impl IntoIterator<Item: AsRef<str>>,
+        secret_file: impl Into<PathBuf>,
+    ) -> Result<MemberList> {
+        let names = canonical_names(names)?;
+        let path = secret_file.into();
+        if let Err(error) = SecretFile::open(&path) {
+            tracing::warn!("{error}; until that is mended, no new node can join through this one without a token");
+        }
+        Ok(MemberList { names, secrets: SecretFile::unchecked(path), own_name: None })
     }
 
     /// A new random secret, as a line for the file.
@@ -126,6 +139,15 @@ impl MemberList {
         let caller = Arc::new(SharedSecretCaller::new(self.secrets.clone(), runtime.clone()));
         Forming::new(self.names.clone(), caller, runtime.clone())
     }
+}
+
+/// The names of a list, sorted and without repetitions.
+fn canonical_names(names: impl IntoIterator<Item: AsRef<str>>) -> Result<Vec<String>> {
+    let names = names.into_iter().map(|name| canonical_host_port(name.as_ref())).collect::<Result<BTreeSet<_>>>()?;
+    if !(1..=MAX_LISTED_NODES).contains(&names.len()) {
+        return Err(configuration_error(format!("a list of members has 1 to {MAX_LISTED_NODES} names")));
+    }
+    Ok(names.into_iter().collect())
 }
 
 /// `HOST:PORT` in one spelling, so that lists can be compared.
