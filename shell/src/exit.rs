@@ -110,8 +110,8 @@ impl Failure {
         Failure::new(exit, "")
     }
 
-    /// The failure of a node that stopped itself while it ran. The exit code for damage lets a supervisor start it again,
-    /// since the next start gets the data from the other nodes.
+    /// The failure of a node that stopped itself while it ran. The exit code for damage lets a supervisor start it
+    /// again, since the next start gets the data from the other nodes.
     pub fn from_fatal_node_error(error: &quorate::error::Error, has_diverged: bool) -> Failure {
         let mut failure = Failure::from_start_error(error);
         failure.message = format!("the node stopped itself: {}", failure.message);

@@ -1,7 +1,7 @@
 //! The certificate of the HTTP listener: that for SQL clients, but one that needs no majority to be shown.
 //!
-//! Issuing a certificate reads the cluster's authority from the catalog. So the listener gets one as soon as it can, and saves
-//! each new one. After a restart, the saved one stands in until another is issued.
+//! Issuing a certificate reads the cluster's authority from the catalog. So the listener gets one as soon as it can,
+//! and saves each new one. After a restart, the saved one stands in until another is issued.
 
 use crate::error::Result;
 use crate::node::Node;

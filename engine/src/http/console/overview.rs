@@ -131,7 +131,8 @@ pub(super) fn no_quorum_page(node: Option<&Node>, login: &ConsoleLogin) -> Marku
             .scroll { table {
                 thead { tr { th { "Node" } th { "Status" } th { "Address" } } }
                 tbody { @for (id, address, status) in report.members() {
-                    tr { td { (id) } td { (badge(if status == "live" { "ok" } else { "bad" }, status)) } td.rest { code { (address) } } }
+                    @let state = if status == "live" { "ok" } else { "bad" };
+                    tr { td { (id) } td { (badge(state, status)) } td.rest { code { (address) } } }
                 } }
             } }
         }

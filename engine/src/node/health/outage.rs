@@ -89,8 +89,8 @@ impl OutageReport {
         self.members().filter(|(.., status)| *status == "live").count()
     }
 
-    /// Whether some range is known to lack a majority. A node that has lost data has no replicas to tell by, so the members
-    /// are counted too.
+    /// Whether some range is known to lack a majority. A node that has lost data has no replicas to tell by,
+    /// so the members are counted too.
     #[must_use]
     pub fn lacks_majority(&self) -> bool {
         let is_minority = self.live_nodes() * 2 < self.outage.members.len();

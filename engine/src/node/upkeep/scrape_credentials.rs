@@ -1,4 +1,4 @@
-//! Keeps the credentials for `/metrics` in the directory, so that a node that restarts without a majority can be scraped.
+//! Keeps the credentials for `/metrics` in the directory, for scrapes after a restart without a majority.
 //!
 //! ```text
 //!   identity/monitors          the verifiers of the roles that may read metrics, renewed within a second of a change
@@ -7,7 +7,7 @@
 //! A node that is down or cut off misses changes, and catches up as soon as it reads the catalog.
 //!
 //! Invariant: the saved verifiers count only while the node has read no catalog since its start.
-//! Invariant: the files are written only with `Feature::Outages`, so no release that would let them go stale runs in between.
+//! Invariant: the files are written only with `Feature::Outages`, so no older release can let them go stale.
 
 use super::release_node_and_sleep;
 use crate::error::{Error, Result, SqlState};

@@ -1,7 +1,7 @@
 //! `status` and `nodes` without a quorum, when no SQL session can begin.
 //!
-//! While a member is silent or has lost data, a node keeps what it knows in `DIR/quorate.outage`. A command that was given the
-//! directory falls back on that file. One that was given a URL gets the same facts as the DETAIL of its error.
+//! While a member is silent or has lost data, a node keeps what it knows in `DIR/quorate.outage`. A command that
+//! was given the directory falls back on that file. One that was given a URL gets the facts as the DETAIL of its error.
 
 use super::{ClusterOutputFormat, CommandContext, OnlineSubcommand, print_rows};
 use crate::client::{Column, ColumnKind, RowCollector};

@@ -91,8 +91,8 @@ impl MemberList {
         Ok(MemberList { names, secrets, own_name: None })
     }
 
-    /// Like [`MemberList::new`], for a node that has joined already. It needs the secret only to admit others, so a file that
-    /// cannot be used causes a warning. The node admits others as soon as the file is back.
+    /// Like [`MemberList::new`], for a node that has joined already. It needs the secret only to admit others,
+    /// so a file that cannot be used causes a warning. The node admits others as soon as the file is back.
     ///
     /// # Errors
     /// A name is malformed.
