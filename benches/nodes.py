@@ -97,7 +97,7 @@ def family_cpu(pid: int) -> float:
 def disk_mib(folder: Path) -> float:
     blocks = 0
     for parent, _, files in os.walk(folder):
-        for file in files:
+        for file in set(files) - {"ballast"}:
             # A compaction may remove a file while it is counted.
             with suppress(FileNotFoundError):
                 blocks += os.stat(f"{parent}/{file}").st_blocks

@@ -19,7 +19,7 @@ slack=(0 $((32 << 10)) $((64 << 10)) 8 $((480 << 10)))
 quietly() { sql "$@" >/dev/null 2>>"$dir/errors"; }
 
 ranges() { sql "$1" 'SELECT count(*) FROM quorate.ranges'; }
-disk_kib() { { du -sk --exclude log "$dir/n$1" 2>/dev/null || true; } | cut -f1; }
+disk_kib() { { du -sk --exclude log --exclude ballast "$dir/n$1" 2>/dev/null || true; } | cut -f1; }
 log_kib() { { du -sk "$dir/n$1/log" 2>/dev/null || true; } | cut -f1; }
 memory_kib() { awk '/^RssAnon/ { print $2 }' "/proc/${pids[$1]}/status"; }
 open_files() { find "/proc/${pids[$1]}/fd" -mindepth 1 2>/dev/null | wc -l; }

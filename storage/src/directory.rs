@@ -12,7 +12,8 @@
 //!   version-hold      small file: the version that waits for an upgrade to be finalized
 //!   former/    state and log of an earlier node id, until the cluster has removed that id
 //!   kept/      copies of journals while the node starts
-//!    scratch/   spilled writes of open transactions; cleared when the node starts
+//!   scratch/   spilled writes of open transactions; cleared when the node starts
+//!   ballast    disk space that is given up when the disk is full
 //! ```
 //! A directory of format 1 is converted once, by [`DataDir::convert`]:
 //!
@@ -32,7 +33,7 @@
 use crate::engine::{EngineSettings, LsmEngine, copy};
 use crate::saved_files::SavedFiles;
 use crate::scratch::ScratchDirectory;
-use crate::{Engine, Error, NodeId};
+use crate::{Ballast, DiskSpace, Engine, Error, NodeId};
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{ErrorKind, Read, Write};
 use std::path::{Component, Path, PathBuf};
@@ -62,6 +63,7 @@ pub struct DataDir {
     path: PathBuf,
     /// Whether the state is still in `engine/`, in format 1.
     is_old: bool,
+    ballast: Ballast,
     /// Locked while it is open.
     _lock: File,
 }
@@ -83,11 +85,34 @@ impl DataDir {
             replace_file(&path.join(FORMAT_FILE), format_text(FORMAT_VERSION).as_bytes())?;
         }
         let is_old = check_format(path, &read_small(&path.join(FORMAT_FILE))?)?;
-        let directory = DataDir { path: path.to_path_buf(), is_old, _lock: lock };
+        let directory = DataDir { path: path.to_path_buf(), is_old, ballast: Ballast::find(path), _lock: lock };
+        directory.release_ballast_if_needed();
         if !is_old {
             directory.remove_converted()?;
         }
         Ok(directory)
+    }
+
+    /// Deletes the ballast if the disk has less room than that, since a start writes.
+    fn release_ballast_if_needed(&self) {
+        let held = self.ballast.bytes();
+        if held == 0 || !DiskSpace::of(&self.path).is_ok_and(|space| space.available < held) {
+            return;
+        }
+        match self.ballast.resize(0) {
+            Ok(()) => tracing::warn!(bytes = held, "the disk is full, so the ballast file is deleted"),
+            Err(error) => tracing::warn!(%error, "the disk is full, and the ballast file cannot be deleted"),
+        }
+    }
+
+    /// The disk space that the directory keeps for an emergency.
+    pub fn ballast(&self) -> &Ballast {
+        &self.ballast
+    }
+
+    /// The bytes of the files of the state and the log, and of the ballast.
+    pub fn used_bytes(&self) -> u64 {
+        bytes_of_files(&self.engine()) + bytes_of_files(&self.log()) + self.ballast.bytes()
     }
 
     /// The directory itself.
@@ -224,6 +249,12 @@ fn move_files(from: &Path, to: &Path) -> Result<(), Error> {
     sync_dir(to).and_then(|()| sync_dir(from))
 }
 
+/// The bytes of the files in `directory`, as far as they can be listed.
+pub(crate) fn bytes_of_files(directory: &Path) -> u64 {
+    let files = fs::read_dir(directory).into_iter().flatten();
+    files.filter_map(|file| Some(file.ok()?.metadata().ok()?.len())).sum()
+}
+
 /// Makes renames and new files in `path` durable.
 pub fn sync_dir(path: &Path) -> Result<(), Error> {
     File::open(path).and_then(|dir| dir.sync_all()).map_err(|error| path_io_error("syncing", path, error))
@@ -258,6 +289,7 @@ fn check_unused(path: &Path) -> Result<(), Error> {
         LOCK_FILE.to_owned(),
         format!("{FORMAT_FILE}.{TEMP_FILE_EXTENSION}"),
         "lost+found".to_owned(),
+        ".DS_Store".to_owned(),
         "quorate.toml".to_owned(),
     ];
     for file in fs::read_dir(path).map_err(|error| path_io_error("reading", path, error))? {
@@ -291,8 +323,11 @@ pub(crate) fn lock(dir: &Path) -> Result<File, Error> {
         file.set_len(0)?;
         file.write_all(format!("{}\n", std::process::id()).as_bytes())
     };
-    write(&file).map_err(|error| path_io_error("writing", &path, error))?;
-    Ok(file)
+    match write(&file) {
+        // The id serves only the message of a second process, and a full disk must not keep this one from making room.
+        Err(error) if error.kind() != ErrorKind::StorageFull => Err(path_io_error("writing", &path, error)),
+        _ => Ok(file),
+    }
 }
 
 fn format_text(version: u32) -> String {
@@ -335,10 +370,15 @@ fn create_dir(path: &Path) -> Result<(), Error> {
         return Ok(());
     }
     fs::create_dir_all(path).map_err(|error| path_io_error("creating", path, error))?;
-    match path.parent() {
+    match parent_of(path) {
         Some(parent) if parent.is_dir() => sync_dir(parent),
         _ => Ok(()),
     }
+}
+
+/// The directory that holds `path`. [`Path::parent`] gives an empty path for a bare name, which cannot be opened.
+fn parent_of(path: &Path) -> Option<&Path> {
+    path.parent().map(|parent| if parent.as_os_str().is_empty() { Path::new(".") } else { parent })
 }
 
 fn read_small(path: &Path) -> Result<Vec<u8>, Error> {
@@ -367,7 +407,7 @@ pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
         fs::rename(&temporary, path)
     };
     write().map_err(|error| path_io_error("writing", path, error))?;
-    path.parent().map_or(Ok(()), sync_dir)
+    parent_of(path).map_or(Ok(()), sync_dir)
 }
 
 fn path_io_error(doing: &str, path: &Path, error: std::io::Error) -> Error {
@@ -409,7 +449,7 @@ mod tests {
     /// Every state in which a kill can leave the directory while it is converted.
     #[test]
     fn format_1_is_converted_wherever_it_was_interrupted() {
-        let settings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 1 << 20 };
+        let settings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 1 << 20, ..EngineSettings::default() };
         let put = |i: u32| Op::Put { keyspace: Keyspace::Data, key: i.to_be_bytes().into(), value: vec![7; 9] };
         let all = Span::new([], [0xff]);
         let interrupted = format!("{}converting\n", format_text(2));
@@ -449,6 +489,19 @@ mod tests {
         fs::write(dir.path().join("LOCK"), "1\n").unwrap();
         fs::write(dir.path().join("FORMAT.new"), "quo").unwrap();
         DataDir::open(dir.path()).unwrap();
+    }
+
+    #[test]
+    fn a_folder_that_finder_has_shown_is_still_new() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join(".DS_Store"), "view").unwrap();
+        DataDir::open(dir.path()).unwrap();
+    }
+
+    #[test]
+    fn a_bare_name_lies_in_the_working_directory() {
+        assert_eq!(parent_of(Path::new("data")), Some(Path::new(".")));
+        assert_eq!(parent_of(Path::new("a/data")), Some(Path::new("a")));
     }
 
     #[test]

@@ -20,6 +20,7 @@
 //! Invariant: applied index, state and range descriptor move in one engine batch.
 //! Invariant: storage knows no SQL, no transactions and no network.
 
+mod ballast;
 pub mod codec;
 pub mod descriptors;
 mod directory;
@@ -39,6 +40,7 @@ pub mod spill;
 pub mod store;
 pub mod version;
 
+pub use ballast::Ballast;
 pub use directory::DataDir;
 pub use engine::{Engine, Op};
 pub use error::Error;

@@ -45,7 +45,11 @@ impl SavedFiles {
         });
         match copied.map_err(io) {
             Ok(()) => kept.originals = originals,
-            Err(error @ Error::DiskFull(_)) => tracing::warn!(%error, "starting without copies of the journals"),
+            Err(error @ Error::DiskFull(_)) => {
+                tracing::warn!(%error, "starting without copies of the journals");
+                // The part that was copied has taken the last free bytes.
+                fs::remove_dir_all(&copies).ok();
+            }
             Err(error) => return Err(error),
         }
         Ok(kept)

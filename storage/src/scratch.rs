@@ -11,6 +11,7 @@ pub use filter::{KeyFilter, KeyHash};
 pub use segment::{Segment, SegmentFile};
 
 use crate::Error;
+use crate::spill::DiskReserve;
 use std::fs::{self, File};
 use std::io::{BufReader, Read, Seek, Write};
 use std::path::PathBuf;
@@ -21,6 +22,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 pub struct ScratchDirectory {
     directory: PathBuf,
     next: AtomicU64,
+    reserve: DiskReserve,
 }
 
 impl ScratchDirectory {
@@ -39,7 +41,17 @@ impl ScratchDirectory {
             let io = |error| Error::io(format!("clearing {}", directory.display()), error);
             fs::remove_dir_all(&directory).map_err(io)?;
         }
-        Ok(ScratchDirectory { directory, next: AtomicU64::new(0) })
+        Ok(ScratchDirectory { directory, next: AtomicU64::new(0), reserve: DiskReserve::default() })
+    }
+
+    /// Sets the free bytes of the disk that spilled rows and writes must leave, if that is more than
+    /// [`MIN_FREE_DISK_BYTES`](crate::spill::MIN_FREE_DISK_BYTES).
+    pub fn set_reserve(&self, bytes: u64) {
+        self.reserve.set(bytes);
+    }
+
+    pub(crate) fn reserve(&self) -> &DiskReserve {
+        &self.reserve
     }
 
     /// Creates a file for segments.
@@ -47,7 +59,7 @@ impl ScratchDirectory {
     /// # Errors
     /// [`Error::DiskFull`], [`Error::Io`].
     pub fn segment_file(&self) -> Result<SegmentFile, Error> {
-        self.file().map(SegmentFile::new)
+        self.file().map(|file| SegmentFile::new(file, self.reserve.clone()))
     }
 
     /// Creates a file for chunks.

@@ -6,7 +6,7 @@
 //!   SpillExtent position and checksum of one block
 //! ```
 //! Invariant: a file has no name, so a statement that is cancelled, fails or is killed leaves nothing behind.
-//! Invariant: spilling leaves the last [`MIN_FREE_DISK_BYTES`] bytes of a disk to the log, whose failure would stop the node.
+//! Invariant: spilling leaves the reserve of a disk, at least [`MIN_FREE_DISK_BYTES`], to the log, whose failure would stop the node.
 
 use crate::Error;
 use crate::scratch::ScratchDirectory;
@@ -16,7 +16,7 @@ use std::io::{Read, Seek, SeekFrom, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-/// Free bytes of a disk below which no block is written.
+/// The smallest [reserve](ScratchDirectory::set_reserve): the free bytes of a disk below which no block is written.
 pub const MIN_FREE_DISK_BYTES: u64 = 256 << 20;
 /// An area with simulated faults fails one in this many reads and writes.
 const OPS_PER_SIMULATED_FAULT: u32 = 512;
@@ -133,7 +133,7 @@ impl SpillFile {
                 Some(file) => file,
                 none => none.insert(scratch.file()?),
             };
-            if free_bytes(file).is_some_and(|free| free < MIN_FREE_DISK_BYTES + length) {
+            if !scratch.reserve().allows_write(file, length) {
                 return Err(Error::DiskFull(WRITE_ERROR_CONTEXT.into()).into());
             }
             let written = file.seek(SeekFrom::Start(offset)).and_then(|_| file.write_all(block));
@@ -172,6 +172,22 @@ impl Drop for SpillFile {
     }
 }
 
+/// The free bytes of a disk that temporary files may not take. Clones share the number.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DiskReserve(Arc<AtomicU64>);
+
+impl DiskReserve {
+    pub(crate) fn set(&self, bytes: u64) {
+        self.0.store(bytes, Relaxed);
+    }
+
+    /// Whether the reserve is still free after `file` has grown by so many bytes.
+    pub(crate) fn allows_write(&self, file: &File, bytes: u64) -> bool {
+        let reserve = self.0.load(Relaxed).max(MIN_FREE_DISK_BYTES);
+        free_bytes(file).is_none_or(|free| free >= reserve.saturating_add(bytes))
+    }
+}
+
 #[cfg(unix)]
 pub(crate) fn free_bytes(file: &File) -> Option<u64> {
     let disk = rustix::fs::fstatvfs(file).ok().filter(|disk| disk.f_blocks > 0)?;
@@ -202,6 +218,17 @@ mod tests {
             other.append(b"hijk").unwrap();
             assert_eq!(area.used(), 4);
         }
+    }
+
+    #[test]
+    fn the_reserve_of_the_disk_is_left_alone() {
+        let place = tempfile::tempdir().unwrap();
+        let scratch = Arc::new(ScratchDirectory::open(place.path().join("scratch")).unwrap());
+        let file = Arc::new(SpillArea::new(Some(scratch.clone()), 10)).file();
+        scratch.set_reserve(u64::MAX);
+        assert!(matches!(file.append(b"abc"), Err(SpillError::Disk(Error::DiskFull(_)))));
+        scratch.set_reserve(0);
+        file.append(b"abc").unwrap();
     }
 
     #[test]

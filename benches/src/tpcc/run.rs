@@ -13,6 +13,8 @@ use tokio::time::Instant;
 
 /// Microseconds between 1970-01-01 and 2000-01-01.
 const EPOCH_2000_UNIX_MICROS: u64 = 946_684_800_000_000;
+/// The pause of a terminal whose transaction was refused for a full disk, so that it does not spin until there is room.
+const FULL_DISK_PAUSE: Duration = Duration::from_millis(100);
 
 /// The results of one type of transaction.
 #[derive(Debug, Clone)]
@@ -340,7 +342,14 @@ impl Terminal<'_> {
         *self.results.types[at].errors.entry(error.sqlstate.clone()).or_default() += 1;
         let lost = error.sqlstate.starts_with("08") || error.sqlstate.starts_with("57P");
         self.results.first_error.get_or_insert_with(|| error.to_string());
-        if lost { self.reconnect().await } else { self.roll_back().await }
+        if lost {
+            return self.reconnect().await;
+        }
+        self.roll_back().await?;
+        if error.sqlstate == "53100" {
+            tokio::time::sleep(FULL_DISK_PAUSE).await;
+        }
+        Ok(())
     }
 
     async fn roll_back(&mut self) -> Result<(), TargetError> {

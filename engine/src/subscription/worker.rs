@@ -113,6 +113,7 @@ async fn run_with_retries(gateway: &Weak<Gateway>, jobs: &JobRunner, job: &Owned
     while let Some(gateway) = gateway.upgrade() {
         let (holder, timeout) = (jobs.holders.clone(), SOURCE_TIMEOUT * 2u32.pow(silences));
         let weak = Arc::downgrade(&gateway);
+        let found_disk_full = job.client.has_full_disk();
         let outcome = tokio::select! {
             biased;
             () = wait_until_node_unused(&weak, &holder, job) => None,
@@ -132,7 +133,10 @@ async fn run_with_retries(gateway: &Weak<Gateway>, jobs: &JobRunner, job: &Owned
             (pauses, silences, since) = (RETRY_BACKOFF, 0, job.runtime.wall_clock_micros());
             shortages = ResourceFailureTracker::default();
         }
-        let needs_repair = !is_transient(&error) || shortages.record_failure(&error, job.runtime.now(), was_copying);
+        // Disks that were full beforehand say nothing about the size of this work, which goes on once they have room.
+        let waits_for_room = found_disk_full && error.is(SqlState::DISK_FULL);
+        let needs_repair = !is_transient(&error)
+            || !waits_for_room && shortages.record_failure(&error, job.runtime.now(), was_copying);
         if JobOwnership::is_ownership_lost(&error) && lost_ownership_error(job).await.is_some()
             || needs_repair && stop(job, work, &error).await
         {

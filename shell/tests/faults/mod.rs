@@ -10,6 +10,7 @@
 //!   damage     a flipped block and a missing table file on one server of three
 //!   disk       one server: a crash at every sync point, failing fsyncs; a full disk; power loss
 //!   forgotten  a directory that is put back from a copy, or loses its state
+//!   full       rows fill the disk of a server or of the shell, and another file takes the rest
 //!   guards     a volume that is not mounted; a node that joins without passwords
 //!   certificates   clocks thirty years ahead (faketime), and a kill at each write of a renewal
 //!   merges     the ranges of a dropped table
@@ -29,6 +30,7 @@ mod clock;
 mod damage;
 mod disk;
 mod forgotten;
+mod full;
 mod guards;
 mod kill;
 mod member;

@@ -54,11 +54,13 @@ pub struct EngineSettings {
     /// Bytes of writes after which a memtable is flushed. Two memtables exist at most, and each takes up to twice as
     /// much memory. In format 1 it is the size for the data keyspace, and is fixed when the directory is created.
     pub memtable_bytes: u64,
+    /// Bytes of keys and values in a full table of format 2. A compaction needs little more free space than one table.
+    pub table_bytes: u64,
 }
 
 impl Default for EngineSettings {
     fn default() -> EngineSettings {
-        EngineSettings { cache_bytes: 128 << 20, memtable_bytes: 64 << 20 }
+        EngineSettings { cache_bytes: 128 << 20, memtable_bytes: 64 << 20, table_bytes: 32 << 20 }
     }
 }
 

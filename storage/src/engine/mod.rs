@@ -244,6 +244,15 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         false
     }
 
+    /// Bytes of writes that a flush has yet to put on the disk.
+    fn unflushed_bytes(&self) -> u64 {
+        0
+    }
+
+    /// Sets whether the engine should free disk space even where that is much work for little. Each call also lets it try the
+    /// compactions again for which it had no room.
+    fn set_short_of_space(&self, _is_short: bool) {}
+
     /// The tables that were found damaged and are still in use. Cheap while there are none.
     fn damage(&self) -> Vec<TableDamage> {
         Vec::new()

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 fn settings() -> EngineSettings {
-    EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 1 << 20 }
+    EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 1 << 20, ..EngineSettings::default() }
 }
 
 fn disk(path: &Path) -> DiskEngine {

@@ -7,6 +7,9 @@
 //! ```
 //! Files that were written before are written again (recycled), and new ones are filled with zeros first ([`super::zeroed`]).
 //!
+//! A purge writes before it frees. If the entries that it might move do not fit on the disk, it waits, and asks for the truncation of
+//! all groups.
+//!
 //! Failure: after any error the log is poisoned and refuses to append. raft-engine panics when an fsync fails, because the
 //! pages are gone then and a second fsync would lie; the owner of the thread lets the process die, or poisons the embedded
 //! node. Damage found by a checksum is refused, with one exception: a batch that was torn while it was written is cut off,
@@ -19,12 +22,13 @@
 
 use super::block_cache::BlockCache;
 use super::check::{check_append, only_truncates, select_entries};
+use super::heavy::{HeavyGroups, MAX_MOVED_ENTRIES};
 use super::tail::EntryCache;
 use super::torn::RewriteProgress;
 use super::zeroed::ZeroedFileSystem;
 use super::{GroupAppend, LogBatch, LogStore, StoreMetadataKind, torn};
 use crate::directory::sync_dir;
-use crate::{Error, RangeId, invariant};
+use crate::{DiskSpace, Error, RangeId, invariant};
 use parking_lot::Mutex;
 use raft::eraftpb::{Entry, HardState};
 use raft_engine::internals::LogQueue;
@@ -42,6 +46,9 @@ const STORE_GROUP: u64 = 0;
 const GRANTED_BOUND_KEY: &[u8] = b"granted";
 /// Most bytes of entries that one read returns, whatever the caller allows.
 const MAX_READ_BYTES: u64 = 1 << 30;
+/// On a small disk, the moved entries are rewritten once this share of them is garbage. The share counts entries, and a few large
+/// ones outweigh many of idle groups.
+const SMALL_DISK_GARBAGE_RATIO: f64 = 0.02;
 
 /// The memory of a removed group. The purge that moves its removal gives it an empty index again, which raft-engine keeps
 /// until it is closed.
@@ -56,11 +63,13 @@ pub struct LogSettings {
     pub purge_bytes: u64,
     /// Recent entries kept in memory, in bytes.
     pub tail_bytes: u64,
+    /// Whether the log keeps close to these sizes even with large entries, at the price of more snapshots for absent followers.
+    pub is_on_small_disk: bool,
 }
 
 impl Default for LogSettings {
     fn default() -> LogSettings {
-        LogSettings { segment_bytes: 32 << 20, purge_bytes: 256 << 20, tail_bytes: 16 << 20 }
+        LogSettings { segment_bytes: 32 << 20, purge_bytes: 256 << 20, tail_bytes: 16 << 20, is_on_small_disk: false }
     }
 }
 
@@ -81,6 +90,8 @@ struct InMemoryLogState {
     tail: EntryCache,
     /// Truncations that wait for the next append: entries below are hidden.
     hidden: BTreeMap<RangeId, u64>,
+    /// Only on a small disk.
+    heavy: Option<HeavyGroups>,
 }
 
 /// A [`LogStore`] on disk.
@@ -110,7 +121,8 @@ impl DiskLog {
         prepare_log_directory(path)?;
         let engine = Engine::open_with_file_system(config(path, settings)?, Arc::new(ZeroedFileSystem))
             .map_err(|error| map_open_error(error, path))?;
-        let recent = InMemoryLogState { tail: EntryCache::new(settings.tail_bytes), hidden: BTreeMap::new() };
+        let heavy = settings.is_on_small_disk.then(|| HeavyGroups::new(settings.segment_bytes));
+        let recent = InMemoryLogState { tail: EntryCache::new(settings.tail_bytes), hidden: BTreeMap::new(), heavy };
         Ok(DiskLog {
             orphans: Mutex::new(find_orphan_files(&engine, path)?),
             max_files: settings.purge_bytes / settings.segment_bytes,
@@ -178,6 +190,9 @@ impl DiskLog {
         self.engine.write(&mut encoded, true).map_err(|error| map_error(error, &self.path))?;
         let mut recent = self.recent.lock();
         recent.hidden.clear();
+        if let Some(heavy) = &mut recent.heavy {
+            heavy.count(&batch.groups);
+        }
         for group in batch.groups {
             let range = group.range;
             recent.tail.append(group);
@@ -200,6 +215,31 @@ impl DiskLog {
             self.engine.raft_groups().into_iter().filter(|group| *group != STORE_GROUP && !self.has_content(*group));
         let bytes = removed.count() as u64 * REMOVED_GROUP_OVERHEAD_BYTES;
         self.recent.lock().tail.reserve(bytes);
+    }
+
+    /// Whether the disk can take the entries that a purge might move. Reads them only if it is nearly full.
+    fn has_room_to_purge(&self) -> Result<bool, Error> {
+        let Ok(DiskSpace { capacity: 1.., available }) = DiskSpace::of(&self.path) else { return Ok(true) };
+        // Flushes need room meanwhile.
+        let mut room = available / 2;
+        if room >= crate::directory::bytes_of_files(&self.path) {
+            return Ok(true);
+        }
+        for range in self.groups()? {
+            let Some((first, last)) = self.bounds(range)? else { continue };
+            let count = (last + 1 - first).min(MAX_MOVED_ENTRIES);
+            let oldest = match self.entries(range, first, first + count, room) {
+                // The group has been truncated meanwhile.
+                Err(Error::LogGap { .. }) => continue,
+                oldest => oldest?,
+            };
+            let bytes: u64 = oldest.iter().map(|entry| entry.data.len() as u64).sum();
+            if bytes > room || (oldest.len() as u64) < count {
+                return Ok(false);
+            }
+            room -= bytes;
+        }
+        Ok(true)
     }
 
     /// A file that cannot be deleted only takes space, and the next start tries again.
@@ -302,6 +342,9 @@ impl LogStore for DiskLog {
             let nothing_waits = self.recent.lock().hidden.is_empty();
             if nothing_waits { Ok(()) } else { self.write(LogBatch::default()) }
         })?;
+        if !self.has_room_to_purge()? {
+            return self.groups();
+        }
         let mut rewritten = self.rewritten.lock();
         let oldest = self.engine.file_span(LogQueue::Append).0;
         let purged = self.cache.with_clean_cache(|| self.engine.purge_expired_files());
@@ -314,7 +357,9 @@ impl LogStore for DiskLog {
             Ok(pinned)
         });
         let pinned = self.unless_poisoned(|| pinned)?;
-        Ok(pinned.into_iter().map(RangeId).collect())
+        let mut pinned = Vec::from_iter(pinned.into_iter().map(RangeId));
+        pinned.extend(self.recent.lock().heavy.iter_mut().flat_map(HeavyGroups::on_purge));
+        Ok(pinned)
     }
 
     fn needs_purge(&self) -> bool {
@@ -356,6 +401,7 @@ fn config(path: &Path, settings: &LogSettings) -> Result<Config, Error> {
     let what = || format!("opening {}", path.display());
     let invalid = || std::io::Error::new(ErrorKind::InvalidInput, "the path is not valid UTF-8");
     let dir = path.to_str().ok_or_else(|| Error::io(what(), invalid()))?.to_owned();
+    let usual = Config::default();
     Ok(Config {
         dir,
         recovery_mode: RecoveryMode::TolerateTailCorruption,
@@ -363,8 +409,12 @@ fn config(path: &Path, settings: &LogSettings) -> Result<Config, Error> {
         batch_compression_threshold: ReadableSize(0),
         target_file_size: ReadableSize(settings.segment_bytes),
         purge_threshold: ReadableSize(settings.purge_bytes),
+        purge_rewrite_garbage_ratio: match settings.is_on_small_disk {
+            true => SMALL_DISK_GARBAGE_RATIO,
+            false => usual.purge_rewrite_garbage_ratio,
+        },
         enable_log_recycle: true,
-        ..Config::default()
+        ..usual
     })
 }
 

@@ -24,6 +24,11 @@ impl LogFile {
         self.0.try_clone().map(|_| self)
     }
 
+    /// Whether the file's disk has fewer free bytes than these.
+    pub(super) fn has_less_room_than(&self, bytes: u64) -> bool {
+        crate::spill::free_bytes(&self.0).is_some_and(|free| free < bytes)
+    }
+
     /// Reserves space without writing it, where the file system can.
     #[cfg(target_os = "linux")]
     #[expect(unsafe_code, reason = "the standard library lacks this system call")]

@@ -13,6 +13,7 @@ mod check;
 mod checksums;
 mod disk;
 mod file;
+mod heavy;
 mod memory;
 mod tail;
 #[cfg(test)]

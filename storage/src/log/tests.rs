@@ -12,7 +12,7 @@ const R1: RangeId = RangeId(1);
 const R2: RangeId = RangeId(2);
 
 fn settings() -> LogSettings {
-    LogSettings { segment_bytes: 64 << 10, purge_bytes: 256 << 10, tail_bytes: 0 }
+    LogSettings { segment_bytes: 64 << 10, purge_bytes: 256 << 10, tail_bytes: 0, is_on_small_disk: false }
 }
 
 fn disk(path: &Path) -> DiskLog {

@@ -15,6 +15,8 @@ use std::sync::Arc;
 /// The mean size of recent batches from which space is only reserved, and the number of batches that count as recent.
 const LARGE_BATCH_BYTES: usize = 128 << 10;
 const RECENT_BATCH_COUNT: usize = 4;
+/// The log takes no more than this fraction (1/n) of the free space ahead of time. The last bytes of a disk must serve flushes too.
+const FREE_SPACE_DIVISOR: u64 = 4;
 
 /// The file system under raft-engine.
 #[derive(Debug)]
@@ -52,6 +54,9 @@ impl WriteExt for ZeroedWriter {
 
     /// If this fails, raft-engine continues and lets the file grow.
     fn allocate(&mut self, offset: usize, size: usize) -> Result<()> {
+        if self.cursor.file.has_less_room_than(size as u64 * FREE_SPACE_DIVISOR) {
+            return Ok(());
+        }
         if self.mean >= LARGE_BATCH_BYTES {
             return self.cursor.file.reserve(offset, size);
         }

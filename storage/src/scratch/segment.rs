@@ -9,7 +9,7 @@
 
 use super::filter::{self, FILTER_LINE_BYTES, KeyHash};
 use crate::sorted::{BlockBuilder, BlockIter, KeyBounds, SortedBlock, in_direction};
-use crate::spill::{MIN_FREE_DISK_BYTES, free_bytes};
+use crate::spill::DiskReserve;
 use crate::{Error, Span};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -30,6 +30,7 @@ pub struct SegmentFile(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     file: File,
+    reserve: DiskReserve,
     /// Held from a seek to the end of its read or write.
     position: Mutex<()>,
     /// Held for one change.
@@ -69,8 +70,8 @@ impl FileSpaceAllocator {
 }
 
 impl SegmentFile {
-    pub(super) fn new(file: File) -> SegmentFile {
-        SegmentFile(Arc::new(Shared { file, position: Mutex::default(), space: Mutex::default() }))
+    pub(super) fn new(file: File, reserve: DiskReserve) -> SegmentFile {
+        SegmentFile(Arc::new(Shared { file, reserve, position: Mutex::default(), space: Mutex::default() }))
     }
 
     /// Stores ascending blocks; `None` if there are none.
@@ -101,7 +102,7 @@ impl SegmentFile {
 
     fn write_at(&self, offset: u64, bytes: &[u8]) -> Result<(), Error> {
         let mut file = &self.0.file;
-        if free_bytes(file).is_some_and(|free| free < MIN_FREE_DISK_BYTES + bytes.len() as u64) {
+        if !self.0.reserve.allows_write(file, bytes.len() as u64) {
             return Err(Error::DiskFull(WRITE_ERROR_CONTEXT.into()));
         }
         let _position = self.0.position.lock();
@@ -214,7 +215,7 @@ mod tests {
 
     #[test]
     fn damage_to_any_byte_is_refused() {
-        let file = SegmentFile::new(tempfile::tempfile().unwrap());
+        let file = SegmentFile::new(tempfile::tempfile().unwrap(), DiskReserve::default());
         let segment = write(&file, b"a");
         for offset in 0..segment.length as u64 {
             assert_eq!(segment.get(b"a", KeyHash::of(b"a")).unwrap().unwrap(), "value");
@@ -228,7 +229,7 @@ mod tests {
 
     #[test]
     fn the_space_of_dropped_neighbours_is_joined_and_used_again() {
-        let file = SegmentFile::new(tempfile::tempfile().unwrap());
+        let file = SegmentFile::new(tempfile::tempfile().unwrap(), DiskReserve::default());
         let [left, middle, right, kept] = [b"a"; 4].map(|keys| write(&file, keys));
         drop((left, right, middle));
         let large = write(&file, b"bdfhj");

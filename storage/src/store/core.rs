@@ -262,7 +262,7 @@ impl Store {
 
     fn on_tick(&mut self) {
         self.ticks += 1;
-        self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
+        self.schedule_checkpoints();
         self.release_delayed_tasks();
         self.advance_merge_claims();
         let (ticks, budget) = (self.ticks, self.settings.follower_budget);

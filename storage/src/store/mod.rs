@@ -10,7 +10,7 @@
 //! ```text
 //!   interface    handle.rs (in)   event.rs (events and effects)   views.rs (published state)   settings.rs
 //!   the loop     open.rs   driver.rs (threads or tasks)   core.rs (events)   process.rs (one pass)   passes.rs (their times)
-//!                raft_loop.rs (the threads that take turns at it)
+//!                raft_loop.rs (the threads that take turns at it)   space.rs (signals about the disk's free space)
 //!   proposals    siblings.rs (for several ranges, with one fsync)   atomic.rs (for several ranges, all or none)
 //!   replica/     one replica: its log, lease, members, snapshots, splits and merges
 //!   messages/    messages between stores
@@ -66,6 +66,7 @@ mod replica;
 pub mod salvage;
 mod settings;
 mod siblings;
+mod space;
 mod views;
 
 #[cfg(test)]

@@ -148,6 +148,7 @@ impl Store {
         if !pass.batch.groups.is_empty() || granted > self.granted {
             let entries: usize = pass.batch.groups.iter().map(|group| group.entries.len()).sum();
             self.views.entries.fetch_add(entries as u64, std::sync::atomic::Ordering::Relaxed);
+            self.views.space.count_written(self.checkpoints.take_newly_logged());
             self.views.positions.count_batch(&mut pass.batch, pass.votes, self.ticks);
             match self.log.append(pass.batch, !planted("fsync-skipped")) {
                 Err(_) if planted("fsync-failure-ignored") => {}

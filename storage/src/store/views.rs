@@ -45,6 +45,7 @@ pub struct ReplicaViews {
     pub(super) shared_loop: OnceLock<std::sync::Weak<super::raft_loop::SharedLoop>>,
     /// The entries that were appended to the log.
     pub(super) entries: AtomicU64,
+    pub(super) space: super::space::SpaceSignals,
 }
 
 impl ReplicaViews {

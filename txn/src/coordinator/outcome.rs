@@ -38,6 +38,8 @@ pub enum AbortReason {
     TooMuch,
     /// The votes did not arrive in time: commit the same writes as a new attempt, which waits longer.
     Slow,
+    /// A disk has filled up while the rows were written; see [`Error::DiskFull`].
+    DiskFull(String),
     /// The attempt needs versions that are garbage collected.
     TooOld {
         /// Where the history that is kept begins.

@@ -468,6 +468,7 @@ fn abort_reason_from_error(error: Error) -> AbortReason {
     match error {
         Error::Retry(reason) => AbortReason::Conflict(reason),
         Error::TooOld { floor, .. } => AbortReason::TooOld { floor },
+        Error::DiskFull(detail) => AbortReason::DiskFull(detail),
         error => {
             tracing::info!(%error, "a commit is given up after its votes");
             AbortReason::Conflict(RetryReason::Aborted)

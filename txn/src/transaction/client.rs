@@ -22,6 +22,7 @@ use crate::timing::GATEWAY_HEARTBEAT_INTERVAL;
 use crate::{Attempt, CommitPath, CommitToken, TxnAge, TxnId, TxnStatus};
 use parking_lot::Mutex;
 use quorate_net::{Runtime, Transport};
+use quorate_storage::mutation::planted;
 use quorate_storage::scratch::ScratchDirectory;
 use quorate_storage::{ClusterVersion, Engine, Feature, NodeId, StoreHandle};
 use std::collections::BTreeSet;
@@ -34,9 +35,6 @@ pub const DEFAULT_WRITE_MEMORY_BYTES: u64 = 2 << 30;
 
 /// The size of ranges in bytes, until the node sets another.
 const DEFAULT_RANGE_SIZE_BYTES: u64 = 64 << 20;
-
-/// How much earlier than the retention says a node may collect because its clock is ahead.
-const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 
 /// The components from which a [`Client`] is built.
 pub struct ClientSetup {
@@ -93,6 +91,7 @@ pub(super) struct ClientShared {
     /// See [`Client::set_unsplit_groups`]. Held for a copy.
     pub(super) groups: Mutex<Option<(super::commits::large::GroupBoundsFn, usize)>>,
     pub(super) inline_row_size: AtomicU64,
+    pub(super) disks: super::commits::disk_space::LiveDisks,
     scratch: Option<Arc<ScratchDirectory>>,
     observer: Option<Arc<dyn TransactionObserver>>,
 }
@@ -173,6 +172,7 @@ impl Client {
             groups: Mutex::default(),
             range_size: AtomicU64::new(DEFAULT_RANGE_SIZE_BYTES),
             inline_row_size: AtomicU64::new(super::DEFAULT_INLINE_ROW_BYTES),
+            disks: Default::default(),
             scratch: scratch.map(Arc::new),
             observer,
         });
@@ -190,28 +190,35 @@ impl Client {
     /// current. Never returns. The node runs it as a task.
     #[crate::boxed]
     pub async fn run(&self) {
-        // The oldest transaction at the previous heartbeat. Transactions that end within one period need not be
-        // announced.
-        let mut before = None;
+        // The attempts below this counter had begun by the previous round.
+        let mut earlier = 0;
+        // The nodes that know that this gateway keeps no history. At first none does: they may remember a former process.
+        let mut cleared = BTreeSet::new();
         loop {
             self.router().runtime().sleep(GATEWAY_HEARTBEAT_INTERVAL).await;
             self.router().update_longest_round_trip();
             self.oracle().set_geo_distributed(self.is_geo_distributed());
+            self.oracle().service().watch_wall_clock();
             self.router().rotate_window_if_due();
             self.router().forget_closed_timestamps();
+
+            // Transactions that end within one period need no heartbeat of their own.
             let (locking, active, news) = self.heartbeat_contents();
-            let oldest = self.shared.open.oldest();
-            if news || (oldest.is_some() && oldest == before) {
-                let alive = GatewayHeartbeat {
-                    gateway: self.shared.node,
-                    incarnation: self.shared.incarnation,
-                    locking,
-                    active,
-                    oldest: oldest.map(|(birth, _)| birth),
-                };
-                self.router().broadcast_heartbeat(alive).await;
+            let oldest = self.shared.open.oldest_birth_before(if news { u64::MAX } else { earlier });
+            earlier = locking;
+            if news || oldest.is_some() {
+                cleared.clear();
+            } else if planted("read-end-unannounced") {
+                continue;
             }
-            before = oldest;
+
+            // Silence keeps the oldest read, so its end is repeated until each node has received it.
+            let ClientShared { node, incarnation, .. } = *self.shared;
+            let alive = GatewayHeartbeat { gateway: node, incarnation, locking, active, oldest };
+            let told = self.router().broadcast_heartbeat(alive, &cleared).await;
+            if oldest.is_none() {
+                cleared.extend(told);
+            }
         }
     }
 
@@ -351,37 +358,6 @@ impl Client {
     pub fn set_retention(&self, retention: Option<Duration>) {
         self.shared.participants.set_retention(retention);
         self.oracle().service().set_retention(retention);
-    }
-
-    /// Collects what is older than the retention by the oracle's stored times, for a process that has not run long enough to
-    /// know such an ID itself. Returns the pause until it should be called again.
-    ///
-    /// # Errors
-    /// [`Error::Unavailable`] when the oracle cannot be reached.
-    #[crate::boxed]
-    pub async fn collect_by_oracle_times(&self) -> Result<Option<Duration>> {
-        let Some(retention) = self.shared.participants.retention_if_not_sampled() else { return Ok(None) };
-        if let Some(floor) = self.newest_id_before_age(retention).await?
-            && self.is_clock_within_skew().await?
-        {
-            self.shared.participants.collect_before(floor).await;
-        }
-        Ok(Some(retention / 4))
-    }
-
-    pub(crate) async fn newest_id_before_age(&self, age: Duration) -> Result<Option<TxnId>> {
-        let age = u64::try_from(age.as_micros()).unwrap_or(u64::MAX);
-        self.oracle().read_id_at(self.router().runtime().wall_clock_micros().saturating_sub(age)).await
-    }
-
-    /// Whether this node's clock is at most [`MAX_CLOCK_SKEW`] ahead of the oracle's; otherwise it would mistake new
-    /// versions for old.
-    pub(crate) async fn is_clock_within_skew(&self) -> Result<bool> {
-        if self.oracle().service().is_leader() {
-            return Ok(true);
-        }
-        let fresh = self.oracle().fresh_commit_id().await?.commit_id;
-        Ok(self.newest_id_before_age(MAX_CLOCK_SKEW).await?.is_none_or(|earlier| earlier < fresh))
     }
 
     /// Memory for the writes of all open transactions of this gateway, in bytes; [`DEFAULT_WRITE_MEMORY_BYTES`] by default.

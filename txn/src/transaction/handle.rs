@@ -101,6 +101,8 @@ pub struct Transaction {
     pub(super) is_reclaiming: bool,
     /// Ascending; see [`Transaction::mark_private`].
     pub(super) private: Vec<Span>,
+    /// See [`Transaction::count_as_deletions`].
+    pub(super) deletion_spans: Vec<Span>,
     /// Those of its record, ascending.
     pub(super) subjects: Vec<u32>,
     /// Whether the cluster had [`Feature::LargeWrites`] when it began: all steps of a commit must agree on that.
@@ -186,6 +188,7 @@ impl Transaction {
             taken: TakenLocks::default(),
             is_reclaiming: false,
             private: Vec::new(),
+            deletion_spans: Vec::new(),
             subjects: Vec::new(),
             progress: OnceLock::new(),
             lock_requests: 0,
@@ -228,12 +231,7 @@ impl Transaction {
     /// The token by which any node can find out the commit's outcome ([`Client::status`]); `None` if the transaction
     /// writes nothing. Ask for it when all writes are done: right before the commit, or after it.
     pub fn token(&self) -> Option<CommitToken> {
-        if self.options.read_only || self.overlay.is_empty() {
-            return None;
-        }
-        // Writes on disk that cannot be read cannot be committed either.
-        let anchor = self.overlay.iter(&Span::all(), false).advance().ok()??.key.to_vec();
-        Some(CommitToken { first: self.first, anchor })
+        Some(CommitToken { first: self.first, anchor: self.anchor()?.into_vec() })
     }
 
     /// Isolation level.
@@ -421,7 +419,14 @@ impl Transaction {
     }
 
     pub(super) fn check_open(&self) -> Result<()> {
-        if self.finished { Err(Error::Finished) } else { Ok(()) }
+        if self.finished {
+            return Err(Error::Finished);
+        }
+        // Ranges would refuse an old transaction in several ways, one of which leaves the outcome of a commit unknown.
+        match self.client.open().lost_history_floor(self.listed, self.first.birth) {
+            Some(floor) => Err(Error::TooOld { read_id: self.first.birth, floor }),
+            None => Ok(()),
+        }
     }
 
     pub(super) fn meta(&self) -> TxnMeta {

@@ -23,6 +23,7 @@
 //!               plain_calls.rs (steps that need no waiting, and make no future)   request.rs (one request that reads or locks)
 //!   S           deferred.rs (S travels with the first request)   snapshot.rs (a given S, or a fresh one)
 //!               statement.rs (the state in which a statement began)   catalog.rs (the definitions that it relies on)
+//!               old_readers.rs (the history that it keeps)
 //!   reads/      at the leaseholders or in the gateway's own replicas, and the read set
 //!   writes/     buffered in memory or on disk; recording.rs adds the record for the readers of changes
 //!   locks/      on rows; named/ has the locks on names, which a session may hold between transactions
@@ -46,6 +47,7 @@ mod handle;
 mod locks;
 mod named;
 mod observer;
+mod old_readers;
 mod options;
 mod plain_calls;
 mod reads;
@@ -59,7 +61,9 @@ pub use catalog::{CatalogDependency, CatalogUseKind};
 pub use client::{Client, ClientSetup, DEFAULT_WRITE_MEMORY_BYTES};
 pub use commits::by_range::MAX_WRITE_BYTES;
 pub use commits::detached::{DetachOutcome, FinishOutcome};
+pub use commits::disk_space::{DiskState, NodeDisk};
 pub use commits::progress::CommitProgress;
+pub use commits::running::RunningCommit;
 pub use handle::Transaction;
 pub use locks::constraints::NewestValues;
 pub(crate) use named::{ClosedGates, PassedGates, WaitingLockHolders};

@@ -176,6 +176,10 @@ impl VectorIndexLayout {
         Span::prefix(&self.key_of(part, &[], &[]))
     }
 
+    pub(crate) fn notes_span(&self) -> Span {
+        self.span(VectorKeyKind::Notes)
+    }
+
     pub(super) fn head_key(&self) -> Vec<u8> {
         self.key_of(VectorKeyKind::Head, &[], &[])
     }

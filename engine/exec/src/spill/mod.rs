@@ -145,7 +145,7 @@ fn to_sql_error(error: SpillError) -> Error {
         SpillError::Disk(error @ quorate_storage::Error::DiskFull(_)) => {
             Error::new(SqlState::DISK_FULL, error.to_string())
                 .with_detail(format!(
-                    "Statements leave the last {} MiB of the disk to the log.",
+                    "Statements leave at least {} MiB of the disk to the log.",
                     MIN_FREE_DISK_BYTES >> 20
                 ))
                 .with_hint("Work on fewer rows or columns at a time, or free some space.")

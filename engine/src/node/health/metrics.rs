@@ -84,6 +84,7 @@ impl NodeInner {
             subscription::SubscriptionStatus::read_all(&mut txn, self.runtime.wall_clock_micros()).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
+        all.extend(client.old_transaction_holds().await?);
         all.indirect_sort_by_key(|hold| hold.id);
         for hold in all.iter().filter(|hold| !hold.lost) {
             let kind = hold.name.split(':').next().unwrap_or_default();

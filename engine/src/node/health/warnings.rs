@@ -68,12 +68,15 @@ impl NodeInner {
     pub(super) async fn find_warnings(&self) -> Vec<ClusterWarning> {
         let mut warnings = self.health_warnings();
         warnings.extend(self.disk_warnings());
+        warnings.extend(self.clock_warnings());
         let stranger = self.stranger.borrow().filter(|last| last.is_recent(self.runtime.now()));
         warnings.extend(stranger.map(|last| ClusterWarning { kind: "other_cluster", message: last.message() }));
 
         let checks = [
+            ("room for writes", self.refused_writes_warning().map_ok(Vec::from_iter).boxed()),
             ("holds of history", self.gc_hold_warnings().boxed()),
             ("prepared transactions", self.prepared_transaction_warnings().boxed()),
+            ("old transactions", self.old_transaction_warnings().boxed()),
             ("indexes", self.invalid_index_warnings().boxed()),
             ("subscriptions", self.subscription_warnings().boxed()),
             ("upgrade", self.held_upgrade_warning().map_ok(Vec::from_iter).boxed()),

@@ -312,6 +312,10 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
     });
     client.connect_participants();
     client.set_retention(retention);
+    // A look into the directory of a stopped server must not cost it the history that the server would have kept.
+    if matches!(opened.place.identity(), Ok(Some(_))) {
+        client.oracle().service().ignore_downtime();
+    }
     // Until the holds are read, no time is forgotten.
     client.oracle().service().keep_times_from(Some(quorate_txn::TxnId(0)));
 

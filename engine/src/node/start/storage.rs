@@ -13,6 +13,7 @@
 //! ```
 
 use super::FIRST_NODE;
+use super::file_sizes::storage_settings;
 use crate::error::{Error, Result, SqlState};
 use crate::node::MemoryBudget;
 use crate::node::membership::forming::CandidacyRecord;
@@ -70,6 +71,8 @@ pub(in crate::node) struct OpenedStorage {
     pub(in crate::node) place: NodeMetadataStore,
     /// Why engine and log are empty stand-ins, if opening has found the real ones unusable.
     pub(in crate::node) lost: Option<String>,
+    /// The bytes of writes after which the engine flushes; `None` if it is not on a disk.
+    pub(super) memtable_bytes: Option<u64>,
 }
 
 impl OpenedStorage {
@@ -78,7 +81,7 @@ impl OpenedStorage {
         log: Arc<dyn LogStore>,
         place: NodeMetadataStore,
     ) -> OpenedStorage {
-        OpenedStorage { engine, log, kept: None, place, lost: None }
+        OpenedStorage { engine, log, kept: None, place, lost: None, memtable_bytes: None }
     }
 
     /// Empty storage, for a node that has to get its data from the others again.
@@ -179,8 +182,7 @@ fn open_data(
         }
         NodeMetadataStore::Directory(directory) => directory,
     };
-    let settings = EngineSettings { cache_bytes: budget.cache, memtable_bytes: budget.flush_bytes() };
-    let log = LogSettings { tail_bytes: budget.log_bytes(), ..LogSettings::default() };
+    let (settings, log) = storage_settings(&directory, budget);
     if directory.needs_conversion() {
         upgrade_directory_format(&mut directory, &settings)?;
     }
@@ -188,6 +190,7 @@ fn open_data(
     match open_files(&directory, &settings, &log, can_repair) {
         Ok((engine, log)) => Ok(OpenedStorage {
             kept: Some(kept),
+            memtable_bytes: Some(settings.memtable_bytes),
             ..OpenedStorage::new(Arc::new(engine), Arc::new(log), NodeMetadataStore::Directory(directory))
         }),
         Err(error @ quorate_storage::Error::Damaged(_)) if can_repair && purpose == OpenPurpose::Node => {

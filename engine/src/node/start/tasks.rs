@@ -15,8 +15,11 @@ pub(super) fn start_maintenance_tasks(inner: &Arc<NodeInner>, cluster: CachedClu
     tasks.spawn(upkeep::run_directory_updates(node()));
     tasks.spawn(crate::node::health::damage::scrub(node()));
     tasks.spawn(crate::node::health::damage::run_damage_reporter(node()));
+    // The first measurement comes before the first statement, which may be the only one of a brief process.
+    tasks.spawn(upkeep::full_disk::run_disk_monitor(node(), inner.measure_disk()));
     tasks.spawn_long_running(upkeep::space::run_space_reclamation(node()));
     tasks.spawn(placement::merge_idle(node()));
+    tasks.spawn(upkeep::old_transactions::run_old_transaction_expiry(node()));
     let Some(transport) = inner.running.transport.clone() else { return };
     for unknown in
         inner.peers.keys().filter(|id| **id != inner.id.0 && cluster.members.iter().all(|(known, _)| known != *id))

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 /// How long a node without a network collects when it is shut down: its process may have been too short to do any.
 const SHUTDOWN_GC_DURATION: Duration = Duration::from_millis(100);
+/// The time for that on a full disk, which brief processes have no other way to free.
+const FULL_DISK_SHUTDOWN_GC_DURATION: Duration = Duration::from_secs(5);
 /// How long a shutdown waits for the times of the last commits to be written.
 const COMMIT_TIMES_FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause after a failure, for example without a majority.
@@ -75,8 +77,9 @@ impl NodeInner {
         runtime.timeout(COMMIT_TIMES_FLUSH_TIMEOUT, client.oracle().service().write_closing_marks()).await;
         let is_on_disk = client.scratch().is_some();
         if is_on_disk && self.running.transport.is_none() {
-            runtime.timeout(SHUTDOWN_GC_DURATION, client.collect_by_oracle_times()).await;
-            runtime.timeout(SHUTDOWN_GC_DURATION, super::space::run_reclamation_round(client)).await;
+            let duration = if client.has_full_disk() { FULL_DISK_SHUTDOWN_GC_DURATION } else { SHUTDOWN_GC_DURATION };
+            runtime.timeout(duration, client.collect_by_oracle_times()).await;
+            runtime.timeout(duration, super::space::run_reclamation_round(client)).await;
         }
     }
 }

@@ -7,6 +7,7 @@
 //! | `full_disk.rs` | measures the disk, keeps the ballast, and tells the gateway which disks are full |
 //! | `names.rs` | looks up the names of members that cannot be reached |
 //! | `scrape_credentials.rs` | saves the certificate and the verifiers that `/metrics` needs without a majority |
+//! | `old_transactions.rs` | warns of transactions that keep history, and takes it from them before a disk is full |
 //! | `space.rs` | frees the space of dropped tables and indexes, and of held history |
 //! | `statistics.rs` | keeps the statistics of tables fresh |
 //! | `temporary.rs` | drops temporary schemas that have lost their session |
@@ -14,6 +15,7 @@
 pub(super) mod aging;
 pub(super) mod full_disk;
 pub(super) mod names;
+pub(super) mod old_transactions;
 #[cfg(feature = "http")]
 pub(super) mod scrape_credentials;
 pub(super) mod space;

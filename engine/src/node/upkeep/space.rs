@@ -19,10 +19,6 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 const FULL_DISK_PAUSE: Duration = Duration::from_secs(30);
 /// A round that waits for a prepared transaction is given up after this time.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(300);
-/// Holds are overridden when less than this fraction (1/n) of the disk is free, and less than this many bytes.
-const LOW_DISK_DIVISOR_AND_BYTES: (u64, u64) = (10, 10 << 30);
-/// A small store on a disk that others have filled needs no more room than its own size, or than this.
-const MIN_REQUIRED_FREE_BYTES: u64 = 256 << 20;
 
 /// The free space on a node's disk, from the most to the least. Probes carry it, so it gets no further variant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, bincode::Encode, bincode::Decode)]
@@ -39,30 +35,22 @@ pub(in crate::node) enum FreeSpaceLevel {
     Exhausted,
 }
 
-impl FreeSpaceLevel {
-    fn of(DiskSpace { capacity, available }: DiskSpace, stored: u64) -> FreeSpaceLevel {
-        match available.checked_div(
-            (capacity / LOW_DISK_DIVISOR_AND_BYTES.0)
-                .min(LOW_DISK_DIVISOR_AND_BYTES.1)
-                .min(stored.max(MIN_REQUIRED_FREE_BYTES)),
-        ) {
-            Some(0) => FreeSpaceLevel::Short,
-            Some(1) => FreeSpaceLevel::Low,
-            _ => FreeSpaceLevel::Enough,
-        }
-    }
-}
-
 impl NodeInner {
-    /// The file system of the data directory.
+    /// The file system of the data directory. The ballast counts as free.
     pub(in crate::node) fn disk_space(&self) -> Option<DiskSpace> {
         let place = self.running.place.lock().clone();
-        let Some(NodeMetadataStore::Directory(directory)) = place.as_deref() else { return None };
-        DiskSpace::of(directory.path()).ok()
+        match place.as_deref()? {
+            NodeMetadataStore::Directory(directory) => {
+                let space = DiskSpace::of(directory.path()).ok()?;
+                Some(DiskSpace { available: space.available.saturating_add(directory.ballast().bytes()), ..space })
+            }
+            NodeMetadataStore::Memory(files) => files.disk_space(),
+        }
     }
 
+    /// The level at the last measurement (`full_disk.rs`).
     pub(in crate::node) fn free_space_level(&self) -> FreeSpaceLevel {
-        self.disk_space().map_or(FreeSpaceLevel::Enough, |space| FreeSpaceLevel::of(space, self.engine.size()))
+        self.machines.own_disk().level
     }
 }
 
@@ -129,30 +117,4 @@ pub(in crate::node) async fn run_reclamation_round(client: &Client) -> bool {
         Err(error) => Err(error.into()),
     };
     freed.inspect_err(|error| tracing::debug!(%error, "the space of dropped tables cannot be freed now")).is_ok()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_reserve_is_a_tenth_of_a_small_disk() {
-        let room = |capacity: u64, available: u64| {
-            FreeSpaceLevel::of(DiskSpace { capacity: capacity << 30, available: available << 30 }, 1 << 40)
-        };
-        assert_eq!(
-            [4, 5, 10].map(|free| room(50, free)),
-            [FreeSpaceLevel::Short, FreeSpaceLevel::Low, FreeSpaceLevel::Enough]
-        );
-        assert_eq!(
-            [9, 19, 20].map(|free| room(4_000, free)),
-            [FreeSpaceLevel::Short, FreeSpaceLevel::Low, FreeSpaceLevel::Enough]
-        );
-        assert_eq!(room(0, 0), FreeSpaceLevel::Enough, "a file system that tells no size");
-        assert_eq!(
-            FreeSpaceLevel::of(DiskSpace { capacity: 500 << 30, available: 1 << 30 }, 1 << 20),
-            FreeSpaceLevel::Enough,
-            "a small store"
-        );
-    }
 }

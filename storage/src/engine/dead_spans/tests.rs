@@ -7,8 +7,11 @@ use crate::{Keyspace, Span};
 use std::path::Path;
 
 fn open(directory: &Path) -> LsmEngine {
-    LsmEngine::open(&directory.join("state"), &EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 1 << 20 })
-        .unwrap()
+    LsmEngine::open(
+        &directory.join("state"),
+        &EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 1 << 20, ..EngineSettings::default() },
+    )
+    .unwrap()
 }
 
 fn version(key: u32, id: u64, kind: u8) -> Op {

@@ -9,6 +9,8 @@
 //! than it needs. The level that is furthest above its target comes first, and within it the table that overlaps the
 //! fewest bytes below.
 //!
+//! The other compactions that are due follow the most urgent one, since that may not fit on the disk (`space.rs`).
+//!
 //! A damaged table takes part in no compaction. Flushed tables that overlap it are compacted among themselves until it is gone.
 
 use super::inventory::TableRecord;
@@ -23,6 +25,8 @@ const LEVEL_RATIO: u64 = 10;
 
 /// The minimum bytes that a deletion is assumed to free when it is merged with the value that it hides.
 const MIN_FREED_BYTES: u64 = 100;
+/// On a disk that is short of space, deletions are moved down if they free this fraction (1/n) of the smallest level.
+const MIN_FREED_DIVISOR: u64 = 8;
 
 /// A planned compaction of one keyspace.
 pub(super) struct Compaction {
@@ -46,23 +50,64 @@ fn has_any(inputs: &[LiveTable], tables: &BTreeSet<u64>) -> bool {
     inputs.iter().any(|input| tables.contains(&input.table.id))
 }
 
-/// The most urgent compaction, if any is due. A level whose target is below `smallest` bytes is not used.
-pub(super) fn choose_compaction(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Compaction> {
+/// The compactions that are due, the most urgent first. A level whose target is below `smallest` bytes is not used. On a disk that
+/// `is_short` of space, those that only free space come first, and fewer deletions are worth one.
+pub(super) fn due_compactions<'a>(
+    version: &'a Version,
+    smallest: u64,
+    damaged: &'a BTreeSet<u64>,
+    is_short: bool,
+) -> Box<dyn Iterator<Item = Compaction> + 'a> {
+    let overfull = choose_overfull_levels(version, smallest, damaged);
+    let keyspaces = Keyspace::ALL.into_iter();
+    let reclaims = keyspaces
+        .clone()
+        .flat_map(move |keyspace| choose_space_reclaim(version, keyspace, smallest, damaged, is_short));
+    if !is_short {
+        return Box::new(overfull.chain(reclaims));
+    }
+    let deletions = keyspaces.flat_map(move |keyspace| choose_deletions(version, keyspace, smallest, damaged));
+    Box::new(reclaims.chain(overfull).chain(deletions))
+}
+
+/// A compaction for each level that is above its target.
+fn choose_overfull_levels(
+    version: &Version,
+    smallest: u64,
+    damaged: &BTreeSet<u64>,
+) -> impl Iterator<Item = Compaction> {
     let due = Keyspace::ALL.into_iter().flat_map(|keyspace| {
         let levels = level_scores(version.levels(keyspace), smallest).filter(|(urgency, _)| *urgency >= 100);
         levels.map(move |(urgency, level)| (urgency, keyspace, level))
     });
     let due: BTreeSet<_> = due.collect();
-    let compaction = due.into_iter().rev().find_map(|(_, keyspace, level)| {
+    due.into_iter().rev().filter_map(move |(_, keyspace, level)| {
         let levels = version.levels(keyspace);
         let (inputs, to) = match level {
             0 => pick_l0_compaction(levels, smallest, damaged).or_else(|| pick_intra_l0_compaction(levels, damaged))?,
             _ => pick_least_overlapping(levels, level, damaged)?,
         };
         Some(compaction_of(levels, keyspace, inputs, to))
-    });
-    compaction.or_else(|| {
-        Keyspace::ALL.into_iter().find_map(|keyspace| choose_space_reclaim(version, keyspace, smallest, damaged))
+    })
+}
+
+/// Moves down the tables whose deletions hide a noticeable number of bytes, although their levels are within their targets.
+fn choose_deletions(
+    version: &Version,
+    keyspace: Keyspace,
+    smallest: u64,
+    damaged: &BTreeSet<u64>,
+) -> impl Iterator<Item = Compaction> {
+    let levels = version.levels(keyspace);
+    let worthwhile =
+        (0..LEVELS - 1).filter(move |level| estimated_freed_bytes(levels, *level) > smallest / MIN_FREED_DIVISOR);
+    worthwhile.filter_map(move |level| {
+        let (mut inputs, to) = match level {
+            0 => (levels[0].clone(), first_level_in_use(levels, smallest)),
+            _ => (vec![levels[level].iter().max_by_key(|placed| placed.table.deletions())?.clone()], level + 1),
+        };
+        inputs.extend(overlapped_tables(&levels[to], &inputs));
+        (!has_any(&inputs, damaged)).then(|| compaction_of(levels, keyspace, inputs, to))
     })
 }
 
@@ -72,25 +117,28 @@ fn choose_space_reclaim(
     keyspace: Keyspace,
     smallest: u64,
     damaged: &BTreeSet<u64>,
-) -> Option<Compaction> {
+    is_short: bool,
+) -> impl Iterator<Item = Compaction> {
     let levels = version.levels(keyspace);
     let tables = levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
-    let mut tables = tables.filter(|(_, table)| !table.record.gone.is_empty() && !damaged.contains(&table.table.id));
-    let (inputs, to) = tables.find_map(|(level, table)| match level {
-        0 => pick_l0_compaction(levels, smallest, damaged),
-        _ => Some((vec![table.clone()], level)),
-    })?;
-    Some(compaction_of(levels, keyspace, inputs, to))
+    let tables = tables.filter(|(_, table)| !table.record.gone.is_empty() && !damaged.contains(&table.table.id));
+    tables.filter_map(move |(level, table)| {
+        let (inputs, to) = match level {
+            0 if !is_short => pick_l0_compaction(levels, smallest, damaged)?,
+            _ => (vec![table.clone()], level),
+        };
+        Some(compaction_of(levels, keyspace, inputs, to))
+    })
 }
 
-fn compaction_of(levels: &Levels, keyspace: Keyspace, inputs: Vec<LiveTable>, to: usize) -> Compaction {
+pub(super) fn compaction_of(levels: &Levels, keyspace: Keyspace, inputs: Vec<LiveTable>, to: usize) -> Compaction {
     let is_input = |table: &&LiveTable| inputs.iter().any(|input| input.table.id == table.table.id);
     let others = levels[to].iter().filter(|table| to > 0 && !is_input(table));
     let fences = others.map(|other| other.record.smallest.clone()).collect();
     Compaction { keyspace, inputs, to, fences }
 }
 
-fn bytes<'a>(tables: impl IntoIterator<Item = &'a LiveTable>) -> u64 {
+pub(super) fn bytes<'a>(tables: impl IntoIterator<Item = &'a LiveTable>) -> u64 {
     tables.into_iter().map(|placed| placed.record.bytes).sum()
 }
 
@@ -136,15 +184,24 @@ fn level_target_bytes(last: u64, smallest: u64) -> [u64; LEVELS] {
     targets
 }
 
-/// All tables of level 0, with those that they overlap in the first level in use; `None` if one of them is damaged.
-fn pick_l0_compaction(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
+/// The level into which level 0 is compacted.
+fn first_level_in_use(levels: &Levels, smallest: u64) -> usize {
     let targets = level_target_bytes(bytes(&levels[LEVELS - 1]), smallest);
     let is_used = |level: &usize| targets[*level] > 0 || !levels[*level].is_empty();
-    let to = (1..LEVELS - 1).find(is_used).unwrap_or(LEVELS - 1);
+    (1..LEVELS - 1).find(is_used).unwrap_or(LEVELS - 1)
+}
+
+/// The tables of `level` that overlap any of those `above`.
+fn overlapped_tables(level: &[LiveTable], above: &[LiveTable]) -> Vec<LiveTable> {
+    let is_met = |below: &&LiveTable| above.iter().any(|table| tables_overlap(&table.record, &below.record));
+    level.iter().filter(is_met).cloned().collect()
+}
+
+/// All tables of level 0, with those that they overlap in the first level in use; `None` if one of them is damaged.
+fn pick_l0_compaction(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
+    let to = first_level_in_use(levels, smallest);
     let mut inputs = levels[0].clone();
-    let met =
-        levels[to].iter().filter(|below| levels[0].iter().any(|flush| tables_overlap(&flush.record, &below.record)));
-    let met: Vec<LiveTable> = met.cloned().collect();
+    let met = overlapped_tables(&levels[to], &inputs);
     if has_any(&inputs, damaged) || has_any(&met, damaged) {
         return None;
     }

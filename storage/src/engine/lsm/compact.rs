@@ -7,7 +7,7 @@
 //! The result replaces its inputs in one edit. If a part of them was discarded meanwhile, the result would bring it
 //! back, so it is thrown away and the next choice starts from the remaining tables.
 
-use super::choose::{Compaction, choose_compaction};
+use super::choose::{Compaction, due_compactions};
 use super::cursor::MergeInputEntry;
 use super::inventory::InventoryEdit;
 use super::table::{TableSeriesWriter, table_error};
@@ -27,50 +27,98 @@ const TINY_TABLE_DIVISOR: u64 = 4;
 const ENGINE_SHARE_DIVISOR: u64 = 4_000;
 /// A table with fewer values than this for each deletion is always rewritten: only that drops deletions.
 const MIN_VALUES_PER_DELETION: u64 = 8;
+/// The most compactions that are tried in search of one that fits on the disk.
+const MAX_POSTPONED_COMPACTIONS: usize = 64;
+
+/// The end of a compaction, or of one of its steps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum StepOutcome {
+    Done,
+    /// The inputs have changed or are damaged, or the engine is closing.
+    Abandoned,
+    /// The disk has no room for the result.
+    Postponed,
+}
 
 impl LsmEngine {
-    /// Does the most urgent compaction; `false` if none is due.
+    /// Does the most urgent compaction that fits on the disk; `false` if there is none.
     pub(super) fn compact(&self) -> Result<bool, Error> {
         let _one = self.compacting.lock();
         self.check_not_failed()?;
-        let (version, compaction) = {
-            let mut book = self.book.lock();
-            let version = self.layers().tables.clone();
-            let Some(compaction) = choose_compaction(&version, self.sizes.level, &self.tables.marks.numbers()) else {
-                return Ok(false);
-            };
-            book.compacting_keyspace = Some(compaction.keyspace);
-            (version, compaction)
-        };
-        let done = self.run_compaction(&compaction, &version);
-        self.book.lock().compacting_keyspace = None;
-        done.map_err(|error| self.fail(error))?;
-        drop((version, compaction));
-        self.tables.remove_unused().map_err(|error| self.fail(error))?;
-        Ok(true)
+        let is_short = self.space.is_short();
+        if is_short {
+            self.tables.remove_unused().map_err(|error| self.fail(error))?;
+        }
+        for postponed in 0..MAX_POSTPONED_COMPACTIONS {
+            let Some(compaction) = self.begin_compaction(postponed, is_short) else { break };
+            let done = self.compact_within_free_space(compaction);
+            self.book.lock().compacting_keyspace = None;
+            let has_run = done.map_err(|error| self.fail(error))?;
+            self.tables.remove_unused().map_err(|error| self.fail(error))?;
+            if has_run {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
-    fn run_compaction(&self, compaction: &Compaction, version: &Version) -> Result<(), Error> {
+    /// Chooses the compaction after the most urgent ones that were `postponed`, and marks its keyspace.
+    fn begin_compaction(&self, postponed: usize, is_short: bool) -> Option<Compaction> {
+        let mut book = self.book.lock();
+        let version = self.layers().tables.clone();
+        let damaged = self.tables.marks.numbers();
+        let compaction = due_compactions(&version, self.sizes.level, &damaged, is_short).nth(postponed)?;
+        book.compacting_keyspace = Some(compaction.keyspace);
+        Some(compaction)
+    }
+
+    /// Compacts the keys of the inputs below `end`, or all of them. An input that reaches further stays with the rest of its keys.
+    pub(super) fn run_compaction(&self, compaction: &Compaction, end: Option<&[u8]>) -> Result<StepOutcome, Error> {
+        let version = self.layers().tables.clone();
+
+        // Divide the inputs that reach beyond the end.
+        let mut edit = InventoryEdit::default();
+        let mut within = Compaction { inputs: Vec::new(), fences: compaction.fences.clone(), ..*compaction };
+        for input in &compaction.inputs {
+            let Some(end) = end.filter(|end| **end <= *input.record.greatest) else {
+                within.inputs.push(input.clone());
+                continue;
+            };
+            let (head, rest) = input.divide_at(end);
+            within.inputs.push(head);
+            edit.added.extend(rest.map(|rest| (input.table.id, rest)));
+        }
+
+        // Rewrite the inputs that cannot stay as they are.
         let (intact, inputs): (Vec<LiveTable>, Vec<LiveTable>) =
-            compaction.inputs.iter().cloned().partition(|input| self.can_reuse_input(input, compaction, version));
-        let mut fences = compaction.fences.clone();
+            within.inputs.iter().cloned().partition(|input| self.can_reuse_input(input, &within, &version));
+        let mut fences = within.fences;
         fences.extend(intact.iter().map(|input| input.record.smallest.clone()));
         fences.sort_unstable();
         let rewritten = Compaction { inputs, fences, ..*compaction };
-        let Some(new) = self.rewrite(&rewritten, version)? else { return Ok(()) };
-        let moved = intact.iter().filter(|input| usize::from(input.record.level) != compaction.to);
-        let mut edit = InventoryEdit {
-            removed: rewritten.inputs.iter().map(|input| input.table.id).collect(),
-            moved: moved.map(|input| (input.table.id, compaction.to as u8)).collect(),
-            ..InventoryEdit::default()
+        if !self.has_room_to_rewrite(&rewritten.inputs) {
+            return Ok(StepOutcome::Postponed);
+        }
+        let new = match self.rewrite(&rewritten, &version) {
+            Ok(Some(new)) => new,
+            Ok(None) => return Ok(StepOutcome::Abandoned),
+            // Another writer has taken the room. The manifest knows nothing of the new tables, so they can simply go.
+            Err(Error::DiskFull(_)) => return Ok(StepOutcome::Postponed),
+            Err(error) => return Err(error),
         };
+
+        // Replace the inputs by the result.
+        let moved = intact.iter().filter(|input| usize::from(input.record.level) != compaction.to);
+        edit.moved = moved.map(|input| (input.table.id, compaction.to as u8)).collect();
+        edit.removed = rewritten.inputs.iter().map(|input| input.table.id).collect();
         let mut tables = Vec::with_capacity(new.len());
         for NewTable { table, mut record } in new {
             record.level = compaction.to as u8;
             edit.added.push((table.id, record));
             tables.push(table);
         }
-        self.install(&compaction.inputs, edit, tables, |_| {}).map(|_| ())
+        let is_installed = self.install(&compaction.inputs, edit, tables, |_| {})?;
+        Ok(if is_installed { StepOutcome::Done } else { StepOutcome::Abandoned })
     }
 
     /// Whether an input can be part of the result as it is.

@@ -4,7 +4,7 @@
 //! pages, lists them in the manifest and removes them.
 
 use crate::directory::replace_file;
-use crate::{Error, codec};
+use crate::{DiskSpace, Error, codec};
 use bincode::{Decode, Encode};
 use std::fs::File;
 use std::io::{ErrorKind, Write};
@@ -24,6 +24,9 @@ pub(super) trait FileOperations: Send + Sync + 'static {
 
     /// Removes a table.
     fn remove(&self, path: &Path) -> Result<(), Error>;
+
+    /// The free bytes of the disk under `directory`, if it tells them.
+    fn available_bytes(&self, directory: &Path) -> Option<u64>;
 }
 
 /// The file system.
@@ -54,6 +57,11 @@ impl FileOperations for DiskFiles {
             }
             _ => Ok(()),
         }
+    }
+
+    fn available_bytes(&self, directory: &Path) -> Option<u64> {
+        let space = DiskSpace::of(directory).ok()?;
+        (space.capacity > 0).then_some(space.available)
     }
 }
 

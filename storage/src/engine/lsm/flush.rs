@@ -180,8 +180,10 @@ impl LsmEngine {
         let keys = keys.collect::<Result<Vec<_>, Error>>();
         let mut damaged = self.damaged_tables().into_iter().filter(|table| table.keyspace == keyspace);
         let meets_damage = damaged.any(|table| table.spans.iter().any(|part| part.overlaps(span)));
+        // Deletions free nothing until they are flushed and compacted, while an edit frees whole tables at once.
+        let many_keys = if self.space.is_short() { 1 } else { self.sizes.many_keys };
         match keys {
-            Ok(keys) if keys.len() < self.sizes.many_keys && !meets_damage => {
+            Ok(keys) if keys.len() < many_keys && !meets_damage => {
                 return self.write_batch(&[], keys.into_iter().map(|key| Op::Delete { keyspace, key }).collect());
             }
             Ok(_) | Err(Error::DamagedTable(_)) => {}
@@ -190,7 +192,7 @@ impl LsmEngine {
         drop(self.flush_concurrently(false)?);
         let edit = InventoryEdit { discarded: vec![(keyspace, span.clone())], ..InventoryEdit::default() };
         self.install(&[], edit, Vec::new(), |_| {})?;
-        self.pace.on_span_discarded();
+        self.pace.wake_workers();
         if keyspace == Keyspace::Data {
             self.evict_cached_values(span);
         }

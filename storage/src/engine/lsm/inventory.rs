@@ -48,7 +48,7 @@ impl TableRecord {
     }
 
     /// The table after `span` was discarded; `None` if nothing is left of it.
-    fn after_discard(&self, span: &Span) -> Option<TableRecord> {
+    pub(super) fn after_discard(&self, span: &Span) -> Option<TableRecord> {
         let mut left = self.clone();
         if !self.gone.iter().any(|gone| gone.covers(span)) {
             left.gone.retain(|gone| !span.covers(gone));

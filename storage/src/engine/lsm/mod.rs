@@ -15,6 +15,7 @@
 //! | `memtable.rs` | the newest writes; forgets what was overwritten |
 //! | `blocks.rs` | sorted blocks that a memtable keeps intact |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
+//! | `read_view.rs` | reads through such a view |
 //! | `scan.rs` | merges memtables and tables for a span |
 //! | `cursor.rs` | merges them for long scans, with values that stay in their blocks |
 //! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
@@ -24,6 +25,7 @@
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
 //! | `choose.rs`, `compact.rs` | which tables to compact, and the compaction |
+//! | `space.rs` | compacts in steps, or not at all, where the disk has little room |
 //! | `table.rs` | table files, by lsm-tree |
 //! | `inventory.rs`, `manifest.rs` | which tables there are, as data and on disk |
 //! | `version.rs` | the open tables of one moment, for readers |
@@ -57,10 +59,12 @@ mod memtable;
 mod misses;
 mod newest;
 mod pace;
+mod read_view;
 mod reverse_cursor;
 mod sample;
 mod scan;
 mod scrub;
+mod space;
 mod table;
 mod table_blocks;
 mod table_cursor;
@@ -77,8 +81,10 @@ use self::inventory::{InventoryEdit, TableInventory};
 use self::manifest::Manifest;
 use self::memtable::{LookupResult, Memtable};
 use self::pace::WriteThrottle;
+use self::read_view::LsmView;
 use self::scan::SpanScan;
 use self::scrub::ScrubState;
+use self::space::SpaceState;
 use self::table::{NewTable, Table, TableDirectory, is_damage};
 use self::version::{LiveTable, Version};
 use self::views::{OpenView, OpenViews};
@@ -130,13 +136,12 @@ struct SizeThresholds {
 
 impl SizeThresholds {
     fn of(settings: &EngineSettings) -> SizeThresholds {
-        let memtable = settings.memtable_bytes;
         SizeThresholds {
-            memtable,
-            table: 32 << 20,
+            memtable: settings.memtable_bytes,
+            table: settings.table_bytes,
             step: 1 << 20,
-            small: 4 << 20,
-            level: 32 << 20,
+            small: settings.table_bytes / 8,
+            level: settings.table_bytes,
             many_keys: 4096,
             block_keys: 512,
             dead_entries: 16,
@@ -169,6 +174,7 @@ pub struct LsmEngine {
     tables: Arc<TableDirectory>,
     pace: WriteThrottle,
     scrub: ScrubState,
+    space: SpaceState,
     failure: OnceLock<Error>,
     /// Locked while the engine is open: a restarted node may open it before the last reader of the old one is gone.
     _lock: File,
@@ -226,7 +232,7 @@ impl LsmEngine {
         }
         let lock = lock(path)?;
         let tables = Arc::new(TableDirectory::new(path, files.clone(), sizes, cache_bytes / 2)?);
-        let book = TableSet::open(&path.join(MANIFEST), &tables, files)?;
+        let book = TableSet::open(&path.join(MANIFEST), &tables, files.clone())?;
         book.load_hints(path);
         let batch = book.inventory.batch;
         let version = Arc::new(Version::new(&book.inventory, &book.open, sizes.small));
@@ -248,6 +254,7 @@ impl LsmEngine {
             tables,
             pace: WriteThrottle::default(),
             scrub: ScrubState::open(path),
+            space: SpaceState::new(files),
             failure: OnceLock::new(),
             _lock: lock,
         })
@@ -518,6 +525,14 @@ impl Engine for LsmEngine {
         self.tables.has_unused_files() || Keyspace::ALL.into_iter().map(hidden).sum::<u64>() >= self.sizes.small
     }
 
+    fn unflushed_bytes(&self) -> u64 {
+        self.layers().unflushed_bytes()
+    }
+
+    fn set_short_of_space(&self, is_short: bool) {
+        self.on_space_measured(is_short);
+    }
+
     fn damage(&self) -> Vec<TableDamage> {
         self.damaged_tables()
     }
@@ -547,43 +562,12 @@ impl Engine for LsmEngine {
 
     fn size(&self) -> u64 {
         let layers = self.layers();
-        layers.tables.bytes()
-            + layers.active.written_bytes()
-            + layers.sealed.as_ref().map_or(0, |sealed| sealed.written_bytes())
+        layers.tables.bytes() + layers.unflushed_bytes()
     }
 }
 
 impl std::fmt::Debug for LsmEngine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("LsmEngine").field("path", &self.path).finish_non_exhaustive()
-    }
-}
-
-struct LsmView {
-    layers: Arc<Layers>,
-    view: OpenView,
-}
-
-impl EngineView for LsmView {
-    fn scan_newer<'a>(&'a self, span: &Span, id: u64) -> Pairs<'a> {
-        if span.start >= span.end {
-            return Box::new(std::iter::empty());
-        }
-        let layers = Layers {
-            tables: Arc::new(self.layers.tables.with_versions_above(span, id)),
-            ..Layers::clone(&self.layers)
-        };
-        Box::new(SpanScan::new(&layers, self.view.batch, Keyspace::Data, span, false))
-    }
-
-    fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.layers.get_in(&self.view, keyspace, key)
-    }
-
-    fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        if span.start >= span.end {
-            return Box::new(std::iter::empty());
-        }
-        Box::new(SpanScan::new(&self.layers, self.view.batch, keyspace, span, false))
     }
 }

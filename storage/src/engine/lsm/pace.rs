@@ -88,8 +88,8 @@ impl WriteThrottle {
         });
     }
 
-    /// Notes that a span was discarded, which may leave tables to be rewritten.
-    pub(super) fn on_span_discarded(&self) {
+    /// Makes the threads look for work, as after a discarded span, which may leave tables to be rewritten.
+    pub(super) fn wake_workers(&self) {
         self.change(|state| state.news += 1);
     }
 

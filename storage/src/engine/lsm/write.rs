@@ -140,6 +140,8 @@ impl LsmEngine {
             if !self.pace.has_worker(EngineTask::Compact) {
                 while self.compact()? {}
             }
+            // Writes that cannot be refused, such as the undoing of a large commit, must not outrun the freeing of space.
+            while self.is_nearly_out_of_space() && self.compact()? {}
         }
         self.throttle_for_compaction(writer, bytes)
     }
@@ -208,6 +210,10 @@ impl LsmEngine {
         let asked = std::mem::replace(&mut writer.asked, self.visible.load(Ordering::Relaxed));
         let layers = self.layers();
         if layers.sealed.is_none() && (1..=asked).contains(&layers.active.oldest_batch()) {
+            // This flush can wait, and one that fails would stop the engine.
+            if self.available_bytes() < layers.unflushed_bytes() {
+                return self.tables.remove_unused().map_err(|error| self.fail(error));
+            }
             self.seal(&mut writer);
             if !self.pace.has_worker(EngineTask::Flush) {
                 self.flush()?;

@@ -290,7 +290,11 @@ impl Applier {
         };
         if let Some(AdminAction::Versions(versions)) = &command.admin {
             match versions.build_blocks(self.engine.as_ref())? {
-                Ok(blocks) => self.batch.blocks = blocks,
+                Ok(blocks) => {
+                    // The blocks hold the replaced rows too, so a small entry may take much space.
+                    self.views.space.count_written(blocks.iter().map(|(_, block)| block.bytes().len() as u64).sum());
+                    self.batch.blocks = blocks;
+                }
                 Err(row) => return Ok((ProposalOutcome::GuardFailed { guard: guards + row }, None)),
             }
         }

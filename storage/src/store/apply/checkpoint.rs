@@ -10,7 +10,7 @@
 //! Checkpoints are triggered by the bytes logged. A quiet store makes a few more after large writes, whose log files
 //! would otherwise stay, and while the engine has garbage: the end of a large commit frees much with a few small
 //! entries. The bytes are counted from each start, so a store that opens a long log makes a checkpoint at once: otherwise a
-//! node that crashes often would never make one.
+//! node that crashes often would never make one. A store that is short of disk space does not wait to be quiet.
 //!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
@@ -30,6 +30,8 @@ const IDLE_CLEANUP_MIN_BYTES: u64 = 4 << 20;
 /// The number of checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its
 /// files.
 const IDLE_CLEANUP_CHECKPOINTS: u8 = 4;
+/// The ticks between two checkpoints of a store that is short of space and has something to tidy.
+const SHORT_OF_SPACE_CHECKPOINT_TICKS: u64 = 5;
 
 /// Decides when checkpoints are due.
 #[derive(Default)]
@@ -40,6 +42,9 @@ pub(in crate::store) struct CheckpointSchedule {
     at_checkpoint: u64,
     at_check: u64,
     at_tidying: u64,
+    /// The value of `logged` at the last [`CheckpointSchedule::take_newly_logged`].
+    at_report: u64,
+    was_short_of_space: bool,
     tidying_left: u8,
     is_wanted: bool,
     is_running: bool,
@@ -52,12 +57,33 @@ impl CheckpointSchedule {
         CheckpointSchedule { tidying_left, is_wanted: has_long_log, ..CheckpointSchedule::default() }
     }
 
-    pub(in crate::store) fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
+    fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
         if !ticks.is_multiple_of(QUIET_BYTES_AND_TICKS.1)
             || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET_BYTES_AND_TICKS.0
         {
             return;
         }
+        self.tidy(has_garbage);
+    }
+
+    /// Tidies the store once when space becomes short, and then whenever there is a reason.
+    fn tick_for_space(&mut self, ticks: u64, is_short: bool, has_garbage: impl FnOnce() -> bool) {
+        if is_short && !self.was_short_of_space {
+            self.tidying_left = IDLE_CLEANUP_CHECKPOINTS;
+        }
+        self.was_short_of_space = is_short;
+        if is_short && ticks.is_multiple_of(SHORT_OF_SPACE_CHECKPOINT_TICKS) {
+            self.tidy(has_garbage);
+        }
+    }
+
+    /// The bytes that were logged since the previous call.
+    pub(in crate::store) fn take_newly_logged(&mut self) -> u64 {
+        self.logged - std::mem::replace(&mut self.at_report, self.logged)
+    }
+
+    /// Asks for the next checkpoint of a tidying, and begins one if it is worth it.
+    fn tidy(&mut self, has_garbage: impl FnOnce() -> bool) {
         if self.logged - self.at_tidying >= IDLE_CLEANUP_MIN_BYTES || self.tidying_left == 0 && has_garbage() {
             (self.at_tidying, self.tidying_left) = (self.logged, IDLE_CLEANUP_CHECKPOINTS);
         }
@@ -78,6 +104,12 @@ impl CheckpointSchedule {
 }
 
 impl Store {
+    /// Runs at each tick.
+    pub(in crate::store) fn schedule_checkpoints(&mut self) {
+        self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
+        self.checkpoints.tick_for_space(self.ticks, self.views.space.is_short(), || self.engine.has_garbage());
+    }
+
     pub(in crate::store) fn maybe_checkpoint(&mut self) {
         if self.checkpoints.begin_if_due(self.settings.checkpoint_bytes) {
             self.tasks.push(ApplyTask::Checkpoint);
@@ -162,6 +194,25 @@ mod tests {
             checkpoints(CheckpointSchedule::new(0, false), [100, 0, 200 << 10, 100, 0, 0]),
             [0, 0, 1, IDLE_CLEANUP_CHECKPOINTS, 0, IDLE_CLEANUP_CHECKPOINTS]
         );
+    }
+
+    #[test]
+    fn a_busy_store_is_tidied_when_space_is_short() {
+        let mut schedule = CheckpointSchedule::new(0, false);
+        let mut checkpoints = |is_short: bool, has_garbage: bool| {
+            let begins = |tick: &u64| {
+                schedule.logged += 1 << 10;
+                schedule.is_running = false;
+                schedule.tick(*tick, || has_garbage);
+                schedule.tick_for_space(*tick, is_short, || has_garbage);
+                schedule.begin_if_due(64 << 20)
+            };
+            (1..=100).filter(begins).count()
+        };
+        assert_eq!(checkpoints(false, true), 0);
+        assert_eq!(checkpoints(true, false), usize::from(IDLE_CLEANUP_CHECKPOINTS));
+        assert_eq!(checkpoints(true, false), 0);
+        assert_eq!(checkpoints(true, true), 20);
     }
 
     #[test]

@@ -45,7 +45,7 @@ fn a_range_on_disk_is_found_again() {
 #[test]
 fn the_log_stays_short_though_no_life_logs_enough_for_a_checkpoint() {
     let dir = tempfile::tempdir().unwrap();
-    let log = LogSettings { segment_bytes: 64 << 10, purge_bytes: 256 << 10, tail_bytes: 0 };
+    let log = LogSettings { segment_bytes: 64 << 10, purge_bytes: 256 << 10, tail_bytes: 0, is_on_small_disk: false };
     for boot in 0..40 {
         // As a full memtable would be flushed.
         live_once(dir.path(), &log, boot * 10).persist().unwrap();

@@ -3,6 +3,7 @@
 mod aging;
 mod catch_up;
 mod files;
+mod full_disk;
 mod hold;
 mod memory;
 mod settings;

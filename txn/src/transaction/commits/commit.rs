@@ -62,16 +62,21 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`]: nothing was committed, run the transaction again. [`Error::Unavailable`]: nothing was
     /// committed. [`Error::Ambiguous`]: the outcome is unknown. [`Error::ReadOnly`], [`Error::TooLarge`].
+    /// [`Error::DiskFull`]: nothing was committed.
     /// [`Error::OutOfMemory`]: nothing was tried yet, the transaction is still open.
     pub fn commit(&mut self) -> impl Future<Output = Result<CommitInfo>> + Send + Unpin {
         match self.commit_now() {
             Some(committed) => Either::Left(ready(Ok(committed))),
-            None => Either::Right(self.commit_slow_path()),
+            None => Either::Right(self.commit_boxed()),
         }
     }
 
     #[crate::boxed]
-    async fn commit_slow_path(&mut self) -> Result<CommitInfo> {
+    async fn commit_boxed(&mut self) -> Result<CommitInfo> {
+        self.commit_slow_path().await
+    }
+
+    pub(super) async fn commit_slow_path(&mut self) -> Result<CommitInfo> {
         self.check_open()?;
         self.spill_if_needed().await?;
         if self.may_have_record_or_notes() {
@@ -121,6 +126,9 @@ impl Transaction {
         if self.options.read_only {
             return Err(Error::ReadOnly);
         }
+        if self.may_lack_disk_space() {
+            self.check_disk_space().await?;
+        }
         self.resolve_start_before_end().await?;
         // The grant of a named lock tells nothing of its former holders, so the ID has to be drawn after it.
         self.drawn.take_if(|_| !self.named.held_locks().is_empty());
@@ -132,6 +140,7 @@ impl Transaction {
             self.observe_attempt()?;
             let (mut parts, outside) = self.group_by_range().await?;
             parts.iter().for_each(|part| self.record_range_use(&part.route, true));
+            self.note_awaited_ranges(&parts, &outside);
             let participants = parts.len();
             let way = self.choose_commit_path(&parts, past, relies_on_votes);
             let is_useless = |refused: &mut RefusedVotes| {
@@ -175,6 +184,7 @@ impl Transaction {
                 CommitDecision::Aborted(AbortReason::TooOld { floor }) => {
                     return Err(Error::TooOld { read_id: self.read_id, floor });
                 }
+                CommitDecision::Aborted(AbortReason::DiskFull(detail)) => return Err(Error::DiskFull(detail)),
                 CommitDecision::Aborted(AbortReason::Moved) => past.moved = true,
                 CommitDecision::Aborted(AbortReason::TooMuch) => past.large = true,
                 CommitDecision::Aborted(AbortReason::Slow) => {}

@@ -129,6 +129,9 @@ impl Transaction {
         if self.options.read_only {
             return Err(Error::ReadOnly);
         }
+        if self.may_lack_disk_space() {
+            self.check_disk_space().await?;
+        }
         // A leader of an older release frees the lock on a key when it votes for a write of it.
         let relies_on_votes = !self.supports_lock_rules() && self.keeps_out;
         for _ in 0..MAX_COMMIT_ATTEMPTS {
@@ -148,6 +151,7 @@ impl Transaction {
                 Ok(commit_id) => return Ok(DetachOutcome::Prepared(commit_id)),
                 Err(AbortReason::Conflict(reason)) => return Err(Error::Retry(reason)),
                 Err(AbortReason::TooOld { floor }) => return Err(Error::TooOld { read_id: self.read_id, floor }),
+                Err(AbortReason::DiskFull(detail)) => return Err(Error::DiskFull(detail)),
                 Err(_) if relies_on_votes => return Err(Error::Retry(RetryReason::LocksLost)),
                 // The next commit ID is drawn after the next votes, so it is above any read timestamp that refused these.
                 Err(AbortReason::Moved | AbortReason::Pushed { .. } | AbortReason::TooMuch | AbortReason::Slow) => {}

@@ -201,7 +201,9 @@ impl Transaction {
         let has_chunks = part.is_large && part.keys_in_place < part.keys;
         let (route, mut prepare) = part.into_prepare_request(self.meta(), TxnId(0), false);
         let reads = std::mem::take(&mut prepare.reads);
+        let mut write_kind = None;
         for reservation in reserved {
+            self.check_room_in(&route.descriptor, &mut write_kind).map_err(Err)?;
             match reservation {
                 Reservation::Keys(keys) => {
                     let reserve = || Request::Reserve(prepare.clone(), keys.clone());
@@ -277,7 +279,9 @@ impl Transaction {
         let mut chunks = chunks(writes, prepare.part_key.len());
         let mut next = move || chunks.next().transpose().map_err(Err);
         let (mut writes, mut following) = (next()?.unwrap_or_default(), next()?);
+        let mut write_kind = None;
         while let Some(after) = following {
+            self.check_room_in(&route.descriptor, &mut write_kind).map_err(Err)?;
             let chunk = PrepareRequest { writes: std::mem::replace(&mut writes, after), ..prepare.clone() };
             let spill = || Request::Spill(chunk.clone());
             // Build the next chunk while this one is in flight.
@@ -358,7 +362,12 @@ impl ReservedRowWriter for Transaction {
         let mut window = CommitWindow::new(self.client.is_networked());
         for (part_key, span) in reserved {
             let mut next_block = self.row_block_source(span);
+            let mut write_kind = None;
             while let Some(rows) = next_block(window.next_block_bytes()).transpose()? {
+                if self.client.has_full_disk() {
+                    // The coordinator has a quorum accept the abort before the client hears of it.
+                    self.check_room_in(&router.locate(part_key).await?.descriptor, &mut write_kind)?;
+                }
                 let (bytes, sent) = (rows.bytes().len(), router.runtime().now());
                 in_flight += bytes;
                 let answer = self.send_rows(part_key, id, rows, recorder);

@@ -27,6 +27,7 @@ use quorate_planner::catalog::{ForeignKeyRule, TableId};
 use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules, is_identical};
 use quorate_txn::{LockMode, LockWait, UsedColumns};
 use quorate_types::error::Result;
+use quorate_types::row::TableKeyPrefix;
 use quorate_types::{CastKind, Value, cast, interrupt};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -215,6 +216,12 @@ async fn change_children(
     if let Some(triggers) = &rules.triggers {
         trigger::begin_events(context, triggers, events).await?;
         refresh_stale_children(context, &mut batch).await?;
+    }
+    // A full disk must not refuse a DELETE for the children that it sets to NULL or to their default.
+    if batch.iter().any(|cascade| cascade.key.new.is_none() && cascade.key.rule(link) != ForeignKeyRule::Cascade) {
+        for part in child_table_links(actions, link) {
+            context.txn.count_as_deletions(TableKeyPrefix::table_span(part.child.storage_id()));
+        }
     }
     let kept = write_children(context, (actions, action, rules), &batch).await?;
     let queued = context.env.events.len();

@@ -53,6 +53,9 @@ pub(in crate::dml) async fn write(
     let (index, primary) = (&layout.secondary[place], &layout.primary);
     let places: Vec<usize> = index.key_positions().chain(primary.key_positions()).collect();
     let (mut batch, mut count) = (WriteBatch::default(), 0);
+    if changes.iter().any(|change| change.after().is_none()) {
+        txn.count_as_deletions(space.notes_span());
+    }
     // Rows may exchange their keys, and a later note with the same key and stamp replaces the earlier one.
     for removes in if planted("note-removal-last") { [false, true] } else { [true, false] } {
         for change in changes {

@@ -5,7 +5,8 @@ use crate::engine::{Engine, EngineSettings, Op};
 use crate::{Error, Keyspace, Span};
 use std::path::{Path, PathBuf};
 
-const SETTINGS: EngineSettings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 64 << 20 };
+const SETTINGS: EngineSettings =
+    EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 64 << 20, table_bytes: 32 << 20 };
 const ROWS: u32 = 3000;
 
 fn open(path: &Path) -> LsmEngine {

@@ -99,6 +99,11 @@ impl FileOperations for Dying {
         self.act(|| DiskFiles.write_back(path, table), |_| {})
     }
 
+    /// Often too little for a whole compaction, and at times for a step of one.
+    fn available_bytes(&self, _directory: &Path) -> Option<u64> {
+        Some(next(&mut self.state.lock().random) % 40_000)
+    }
+
     fn remove(&self, path: &Path) -> Result<(), Error> {
         let part = |random: u64| {
             if random.is_multiple_of(2) {

@@ -4,3 +4,4 @@ mod damage;
 mod dying;
 mod model;
 mod small;
+mod space;

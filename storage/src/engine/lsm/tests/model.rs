@@ -237,7 +237,10 @@ impl Run {
                 self.views.push((engine.view(), self.model.clone()));
                 Ok(())
             }
-            7 => engine.compact().map(|_| ()),
+            7 => {
+                engine.set_short_of_space(self.batch.is_multiple_of(2));
+                engine.compact().map(|_| ())
+            }
             8..18 => self.write_block(engine),
             _ => self.write(engine),
         }

@@ -7,7 +7,10 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 fn open(path: &Path) -> Result<LsmEngine, Error> {
-    LsmEngine::open(path, &EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 64 << 10 })
+    LsmEngine::open(
+        path,
+        &EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 64 << 10, ..EngineSettings::default() },
+    )
 }
 
 fn put(keyspace: Keyspace, key: u32, value: &[u8]) -> Op {
@@ -201,7 +204,7 @@ fn a_few_deletions_of_large_values_bring_their_space_back() {
 #[test]
 fn long_keys_stay_within_the_cache() {
     let dir = tempfile::tempdir().unwrap();
-    let settings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 2 << 20 };
+    let settings = EngineSettings { cache_bytes: 1 << 20, memtable_bytes: 2 << 20, ..EngineSettings::default() };
     let engine = LsmEngine::open(&dir.path().join("state"), &settings).unwrap();
     let key = |row: u32| [row.to_be_bytes().as_slice(), &[7; 5_000]].concat();
     for batch in 0..40_u32 {
@@ -274,7 +277,7 @@ fn scans_begin_and_end_anywhere_in_blocks_and_in_parts_of_the_index() {
     // Without a cache, the index is partitioned.
     for (cache_bytes, is_partitioned) in [(64 << 20, false), (0, true)] {
         let dir = tempfile::tempdir().unwrap();
-        let settings = EngineSettings { cache_bytes, memtable_bytes: 64 << 20 };
+        let settings = EngineSettings { cache_bytes, memtable_bytes: 64 << 20, ..EngineSettings::default() };
         let engine = LsmEngine::open(&dir.path().join("state"), &settings).unwrap();
         let even = |n: &u32| n.is_multiple_of(2);
         let put = |n| Op::Put { keyspace: Keyspace::Data, key: key(n), value: vec![n as u8; 20] };
