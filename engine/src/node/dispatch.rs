@@ -152,6 +152,7 @@ impl Handler for Dispatcher {
             MSG_RAFT_HIGH_PRIORITY
             | MSG_POSITION_GREETING
             | MSG_HEALTH_PROBE
+            | MSG_MACHINE_PROBE
             | kind::MSG_ORACLE
             | kind::MSG_CONFIRM_TERM
             | kind::MSG_GATEWAY_HEARTBEAT => Priority::Control,

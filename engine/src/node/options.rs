@@ -9,13 +9,13 @@ use super::{ClusterSettings, Locality};
 use parking_lot::Mutex;
 use quorate_net::identity::Identity;
 use quorate_net::token::JoinToken;
-use quorate_storage::NodeId;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::log::MemoryLog;
+use quorate_storage::{DiskSpace, NodeId};
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// How long old versions are kept by default.
@@ -39,6 +39,16 @@ pub struct MemoryStorage {
     parts: Mutex<(Arc<MemoryEngine>, Arc<MemoryLog>)>,
     /// Held for moments only.
     pub(super) facts: Mutex<DataDirMetadata>,
+    space: OnceLock<DiskSpaceSource>,
+}
+
+/// Measures a simulated disk.
+struct DiskSpaceSource(Box<dyn Fn() -> Option<DiskSpace> + Send + Sync>);
+
+impl std::fmt::Debug for DiskSpaceSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("DiskSpaceSource").finish_non_exhaustive()
+    }
 }
 
 /// The facts that a data directory keeps in small files.
@@ -58,7 +68,7 @@ pub(super) struct DataDirMetadata {
 impl Default for MemoryStorage {
     fn default() -> MemoryStorage {
         let parts = (Arc::new(MemoryEngine::new()), Arc::new(MemoryLog::new()));
-        MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default() }
+        MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default(), space: OnceLock::new() }
     }
 }
 
@@ -68,7 +78,7 @@ impl MemoryStorage {
     pub fn with_crashes() -> MemoryStorage {
         let parts =
             (Arc::new(MemoryEngine::with_crash_tracking().with_coarse_crash_states()), Arc::new(MemoryLog::new()));
-        MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default() }
+        MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default(), space: OnceLock::new() }
     }
 
     /// Simulates a power failure: loses the log's unsynced writes, and the engine's writes since its last checkpoint.
@@ -90,7 +100,11 @@ impl MemoryStorage {
     #[must_use]
     pub fn with_data(&self, node: u64, engine: MemoryEngine, log: MemoryLog) -> MemoryStorage {
         let facts = DataDirMetadata { node: Some(NodeId(node)), ..self.facts.lock().clone() };
-        MemoryStorage { parts: Mutex::new((Arc::new(engine), Arc::new(log))), facts: Mutex::new(facts) }
+        MemoryStorage {
+            parts: Mutex::new((Arc::new(engine), Arc::new(log))),
+            facts: Mutex::new(facts),
+            space: OnceLock::new(),
+        }
     }
 
     /// The other members that the node knows when it starts.
@@ -115,6 +129,16 @@ impl MemoryStorage {
     #[doc(hidden)]
     pub fn withhold(&self, version: u16) {
         self.facts.lock().withheld = version;
+    }
+
+    /// Sets how the node measures the capacity and the free space of its simulated disk. Only the first call counts.
+    #[doc(hidden)]
+    pub fn measure_disk_with(&self, measure: impl Fn() -> Option<DiskSpace> + Send + Sync + 'static) {
+        self.space.get_or_init(|| DiskSpaceSource(Box::new(measure)));
+    }
+
+    pub(super) fn disk_space(&self) -> Option<DiskSpace> {
+        self.space.get()?.0()
     }
 
     /// Drops engine and log.

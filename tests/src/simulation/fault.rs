@@ -5,7 +5,7 @@
 
 use super::trip::StepSide;
 use super::world::World;
-use super::{forgetting, geography, grey, rot, topology};
+use super::{clocks, forgetting, geography, grey, rot, topology};
 use quorate_sort::IndirectSort;
 use quorate_storage::store::StoreEvent;
 use quorate_storage::{NodeId, Role};
@@ -105,6 +105,10 @@ pub enum FaultKind {
     HungFsync,
     /// Ranges are cut, moved and copied for a small load, during the whole run.
     Load,
+    /// A client fills all disks, until its writes are refused.
+    Filling,
+    /// Wall clocks jump, those of one node or of all, during the whole run.
+    ClockJump,
 }
 
 impl FaultKind {
@@ -175,10 +179,11 @@ impl FaultKind {
         FaultKind::HungFsync,
     ];
 
-    /// [`FaultKind::LASTING`], [`FaultKind::ADDED`], [`FaultKind::GREY`] and [`FaultKind::Load`].
+    /// All kinds.
     #[must_use]
     pub fn every() -> Vec<FaultKind> {
-        [&FaultKind::LASTING[..], &FaultKind::ADDED, &FaultKind::GREY, &[FaultKind::Load]].concat()
+        let with_clients = [FaultKind::Load, FaultKind::Filling, FaultKind::ClockJump];
+        [&FaultKind::LASTING[..], &FaultKind::ADDED, &FaultKind::GREY, &with_clients].concat()
     }
 
     /// The kinds without [`FaultKind::Collect`], for seeds that were found before it existed.
@@ -253,6 +258,8 @@ impl FaultKind {
             FaultKind::SlowFsync => "slow-fsync",
             FaultKind::HungFsync => "hung-fsync",
             FaultKind::Load => "load",
+            FaultKind::Filling => "filling",
+            FaultKind::ClockJump => "clock-jump",
         }
     }
 
@@ -287,6 +294,9 @@ impl fmt::Display for Fault {
 #[must_use]
 pub fn plan(seed: u64, kinds: &[FaultKind], length: Duration) -> Vec<Fault> {
     let (load, kinds): (Vec<FaultKind>, Vec<FaultKind>) = kinds.iter().partition(|kind| **kind == FaultKind::Load);
+    let (filling, kinds): (Vec<FaultKind>, Vec<FaultKind>) =
+        kinds.iter().partition(|kind| **kind == FaultKind::Filling);
+    let (jumps, kinds): (Vec<FaultKind>, Vec<_>) = kinds.iter().partition(|kind| **kind == FaultKind::ClockJump);
     let (grey, kinds): (Vec<FaultKind>, Vec<FaultKind>) = kinds.iter().partition(|kind| FaultKind::GREY.contains(kind));
     let (added, others): (Vec<FaultKind>, Vec<FaultKind>) =
         kinds.iter().partition(|kind| FaultKind::ADDED.contains(kind));
@@ -311,6 +321,14 @@ pub fn plan(seed: u64, kinds: &[FaultKind], length: Duration) -> Vec<Fault> {
         // No range is cut for its load once a storm of merges has begun. Later, the storm meets the pieces and their copies.
         faults.iter_mut().filter(|fault| fault.kind == FaultKind::MergeStorm).for_each(|storm| storm.at += length);
         faults.push(Fault { kind: FaultKind::Load, at: Duration::ZERO, lasts: length, salt: seed });
+    }
+    // The disks are filled once at most, and beside other kinds with a third of the seeds.
+    let mut rng = StdRng::seed_from_u64(seed ^ 0x6669_6c6c);
+    if kinds.is_empty() || rng.random_ratio(1, 3) {
+        faults.extend(draw(rng.random(), &filling, length, 6).first());
+    }
+    if !jumps.is_empty() {
+        clocks::add_to_plan(&mut faults, seed, length, kinds.is_empty());
     }
     faults.indirect_sort_by_key(|fault| fault.at);
     faults
@@ -484,6 +502,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         FaultKind::OldCopy => forgetting::old_copy(&world, at, fault.lasts).await,
         FaultKind::StateLost => forgetting::lose_state(&world, at, fault.lasts).await,
         FaultKind::BitRot => rot::strike(&world, &mut rng, fault.lasts).await,
+        FaultKind::ClockJump => clocks::strike(world, fault).await,
         FaultKind::UnevenLinks => geography::scatter(world.network(), &mut rng),
         FaultKind::CutLink
         | FaultKind::CutOneWay
@@ -496,7 +515,7 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         // Carried out by the workload, which knows where its tables can be cut.
         FaultKind::Split | FaultKind::SplitStorm | FaultKind::MergeStorm => {}
         // Carried out by the run, which knows the other faults.
-        FaultKind::SleeperRestart | FaultKind::Load => {}
+        FaultKind::SleeperRestart | FaultKind::Load | FaultKind::Filling => {}
     }
 }
 

@@ -7,6 +7,7 @@
 //!         geography  distance and bandwidth, which no healing ends
 //!       streams    connections that nodes open to each other's SQL port  behind pgclient::Dial
 //!       disk       what a crash leaves, how fsyncs fail               behind storage::{Engine, LogStore}
+//!         filling    disks with a capacity, and a client that fills them all
 //!       ledger   the processors: what work costs, and who waits for it
 //!       trip     steps of the commit protocol on the links, for faults to strike at
 //!       client     SQL sessions inside the nodes' processes
@@ -15,6 +16,7 @@
 //!       merging    ranges that split and merge again while they are used
 //!       placing    ranges that are cut, moved and copied for their load
 //!       grey     links and nodes that fail by halves, and the progress that is owed meanwhile
+//!       clocks   wall clocks that jump, and the history that must outlast them
 //!       rot      blocks that cannot be read
 //!     majority   ranges that a lost disk and a damaged one have stopped: the status says so, and a recovery brings them back
 //!     sleepers   the restart of a sleeping leader; ranges at rest fall asleep
@@ -36,6 +38,7 @@
 pub mod accounts;
 pub mod capacity;
 mod client;
+pub mod clocks;
 pub mod command;
 mod disk;
 pub mod fault;

@@ -7,12 +7,13 @@
 //! A [grey] fault returns between the healing and the rest, beside further clients.
 
 use super::client::WorldTarget;
+use super::disk::filling;
 use super::fault::{self, Fault, FaultKind};
 use super::grey;
 use super::majority::{self, BrokenCluster};
 use super::state::ClusterState;
 use super::world::World;
-use super::{placing, sleepers};
+use super::{clocks, placing, sleepers};
 use crate::checker::{replicas, witness};
 use crate::workload::{self, Clients, PROTOCOLS};
 use quorate_bench::target::Target;
@@ -76,10 +77,16 @@ impl RunPlan {
         self.faults.iter().any(|fault| fault.kind == FaultKind::Load)
     }
 
+    pub(super) fn has_clock_jumps(&self) -> bool {
+        self.faults.iter().any(|fault| fault.kind == FaultKind::ClockJump)
+    }
+
     /// The plan of a seed.
     #[must_use]
     pub fn of(seed: u64, workload: &'static str, nodes: usize, steps: u64, kinds: &[FaultKind]) -> RunPlan {
-        let faults = fault::plan(seed, kinds, FAULT_PERIOD);
+        let mut faults = fault::plan(seed, kinds, FAULT_PERIOD);
+        // A few of its pages exceed the reserve of a simulated disk, and their range may have only one full voter.
+        faults.retain(|fault| fault.kind != FaultKind::Filling || workload != "large");
         let protocols: &[&str] = if kinds == FaultKind::FIRST { &["three_phase"] } else { &PROTOCOLS };
         let think = Duration::from_millis(300);
         let leases = kinds != FaultKind::FIRST;
@@ -163,6 +170,12 @@ async fn drive(plan: &RunPlan) -> (RunReport, Option<BrokenCluster>) {
             world.place_by_load_from(placing::RATE);
             placing::set_up(target.as_ref()).await?;
         }
+        if plan.faults.iter().any(|fault| fault.kind == FaultKind::Filling) {
+            filling::set_up(target.as_ref()).await?;
+        }
+        if plan.has_clock_jumps() {
+            clocks::set_up(target.as_ref()).await?;
+        }
         workload.set_up(target.as_ref()).await
     };
     match tokio::time::timeout(PHASE_TIMEOUT, set_up).await {
@@ -217,6 +230,8 @@ async fn play(
             restarts.push(tokio::spawn(sleepers::restart_leader(world.clone(), *fault, plan.faults.clone())));
         } else if fault.kind == FaultKind::Load {
             faults.spawn(placing::shop(world.clone(), target.clone(), *fault));
+        } else if fault.kind == FaultKind::Filling {
+            faults.spawn(filling::strike(world.clone(), target.clone(), *fault));
         } else if fault.kind == FaultKind::MergeStorm {
             faults.spawn(super::merging::storm(world.clone(), workload.clone(), target.clone(), *fault));
         } else {

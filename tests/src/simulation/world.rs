@@ -11,6 +11,7 @@
 //! Everything random in a node follows from the seed, its id and the number of its life.
 
 use super::RunPlan;
+use super::clocks::{self, WallClocks};
 use super::disk::Disk;
 use super::fault::FaultKind;
 use super::forgetting::MachineSnapshot;
@@ -49,6 +50,7 @@ pub struct World {
     /// Without jobs, the look for them at a start would find none, and only move the pinned seeds.
     has_jobs: bool,
     trace: Trace,
+    wall_clocks: WallClocks,
     witnessed: Arc<TransactionCollector>,
     observer: Arc<ClusterObserver>,
     message_observer: Arc<MessageObserver>,
@@ -146,13 +148,18 @@ impl World {
             has_jobs: crate::workload::named(plan.workload).has_jobs(),
             network,
             trace,
+            wall_clocks: WallClocks::new(),
             witnessed: Arc::new(TransactionCollector::default()),
             observer,
             message_observer,
             places: Mutex::default(),
             dead_after: Mutex::default(),
             load_rate: Mutex::default(),
-            cluster: ClusterSettings { range_size: storms.then_some(SMALL_RANGES), ..ClusterSettings::default() },
+            cluster: ClusterSettings {
+                range_size: storms.then_some(SMALL_RANGES),
+                retention: plan.has_clock_jumps().then_some(clocks::RETENTION),
+                ..ClusterSettings::default()
+            },
             localities: plan.localities,
             given_up: OnceLock::new(),
             doomed: OnceLock::new(),
@@ -270,8 +277,11 @@ impl World {
             place.lives += 1;
             (place.disk.clone(), place.files.clone(), place.release, place.lives)
         };
+        let measured = disk.clone();
+        files.measure_disk_with(move || measured.space());
         let process = SimulatedProcess::start();
         let runtime = Runtime::simulated(self.seed.wrapping_mul(1_000_003) ^ id << 40 ^ lives, process.clone());
+        self.wall_clocks.attach(at, &runtime);
         let (network, own) = (self.network.clone(), runtime.clone());
         let simulated = Simulated {
             node: id,
@@ -464,6 +474,12 @@ impl World {
     #[must_use]
     pub fn network(&self) -> &Network {
         &self.network
+    }
+
+    /// The wall clocks of the nodes.
+    #[must_use]
+    pub fn wall_clocks(&self) -> &WallClocks {
+        &self.wall_clocks
     }
 
     /// The trace of the run.

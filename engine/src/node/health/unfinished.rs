@@ -32,7 +32,7 @@ impl NodeInner {
     pub(super) async fn prepared_transaction_warnings(&self) -> Result<Vec<ClusterWarning>> {
         let mut prepared = prepared_transactions(&self.running.client.all_detached(&detached_span()).await?)?;
         prepared.indirect_sort_by_key(|txn| txn.about.prepared);
-        let now = wall_to_pg(self.runtime.wall_clock_micros());
+        let now = wall_to_pg(self.running.client.oracle().agreed_time_micros());
         let message = |PreparedTransaction { gid, about, .. }: &PreparedTransaction| {
             let seconds = now.saturating_sub(about.prepared) / 1_000_000;
             (seconds >= MAX_PREPARED_SECONDS).then(|| {

@@ -158,9 +158,14 @@ impl NodeInner {
         };
         warnings.extend(client.limiting_holds().await?.iter().map(|hold| {
             let holder = hold.name.replacen(':', " ", 1);
+            // Collection stops at the intents of a prepared transaction, whatever becomes of its hold.
+            let outlook = if holder.starts_with("prepared transaction") {
+                "The ranges that it has written free no space until it is ended"
+            } else {
+                "It will lose that history before the disk is full"
+            };
             let message = format!(
-                "the disk of node {node} is filling up, and {holder} keeps history beyond the retention. \
-                 It will lose that history before the disk is full"
+                "the disk of node {node} is filling up, and {holder} keeps history beyond the retention. {outlook}"
             );
             ClusterWarning { kind: "disk", message }
         }));

@@ -12,10 +12,13 @@
 //! days later at an ID below those that they have seen.
 
 use crate::error::{Error, SqlState};
+use crate::session::outage::with_handover_detail;
 use crate::session::{CommandTag, Session};
+use futures::FutureExt as _;
 use quorate_exec::catalog::detached::{PreparedAttributes, check_gid, detached_key};
 use quorate_exec::wall_to_pg;
 use quorate_txn::detached::DetachedStage;
+use quorate_txn::router::RangeFilter;
 use quorate_txn::{DetachOutcome, Error as TxnError, FinishOutcome, LockScope};
 
 impl Session {
@@ -78,21 +81,30 @@ impl Session {
             ));
         }
         let about = PreparedAttributes {
-            prepared: wall_to_pg(self.gateway.runtime.wall_clock_micros()),
+            prepared: wall_to_pg(self.gateway.client.oracle().agreed_time_micros()),
             owner: self.identity.actor.name.to_string(),
             database: self.database.to_string(),
         };
-        match txn.detach(&detached_key(gid), about.encode()).await {
+        let Some(txn) = self.block.as_mut().and_then(|block| block.txn.take()) else { return Ok(()) };
+        let mut prepare = txn.into_detach(detached_key(gid), about.encode());
+        let in_doubt = || {
+            let hint = "Look for it in pg_prepared_xacts before you run it again.";
+            in_doubt_error("whether the transaction is prepared is unknown", hint)
+        };
+        let prepared = match self.outage_watch().await_commit(&mut prepare, || RangeFilter::ALL).await {
+            Ok(prepared) => prepared,
+            Err(reason) => {
+                prepare.finish_in_background(&self.gateway.client, &self.state.keeper);
+                return Err(with_handover_detail(in_doubt(), reason));
+            }
+        };
+        match prepared {
             Ok(DetachOutcome::Prepared(_)) => Ok(()),
             Ok(DetachOutcome::NameTaken) => {
                 let message = format!("transaction identifier \"{gid}\" is already in use");
                 Err(Error::new(SqlState::DUPLICATE_OBJECT, message))
             }
-            Err(error @ TxnError::Ambiguous) => Err(in_doubt_error(
-                error,
-                "whether the transaction is prepared is unknown",
-                "Look for it in pg_prepared_xacts before you run it again.",
-            )),
+            Err(TxnError::Ambiguous) => Err(in_doubt()),
             Err(error) => Err(error.into()),
         }
     }
@@ -113,8 +125,8 @@ impl Session {
             Error::new(SqlState::UNDEFINED_OBJECT, message)
         };
         let (client, key) = (&self.gateway.client, detached_key(gid));
-        let detached = client
-            .get_detached_record(&key)
+        let detached = self
+            .run_stoppable(client.get_detached_record(&key))
             .await?
             .filter(|detached| detached.stage != DetachedStage::Preparing)
             .ok_or_else(unknown)?;
@@ -126,13 +138,26 @@ impl Session {
                 .with_hint("Must be superuser or the user that prepared the transaction."));
         }
         // A transaction whose database was dropped can be finished from any database.
-        if *database != *self.database && self.current_catalog().await?.database_named(&database).is_some() {
+        if *database != *self.database && self.catalog_for_statement().await?.database_named(&database).is_some() {
             return Err(Error::unsupported(
                 "prepared transaction belongs to another database",
                 "Connect to the database where the transaction was prepared to finish it.",
             ));
         }
-        match client.end_detached(&key, detached.attempt, commit).await {
+        let in_doubt = || {
+            let hint = "Run the statement again; if the transaction does not exist any more, it is finished.";
+            in_doubt_error("whether the prepared transaction is finished is unknown", hint)
+        };
+        let own = client.clone();
+        let mut finish = Box::pin(async move { own.end_detached(&key, detached.attempt, commit).await });
+        let finished = match self.outage_watch().await_commit(&mut finish, || RangeFilter::ALL).await {
+            Ok(finished) => finished,
+            Err(reason) => {
+                client.spawn(finish.map(drop));
+                return Err(with_handover_detail(in_doubt(), reason));
+            }
+        };
+        match finished {
             Ok(FinishOutcome::Done) => Ok(()),
             Ok(FinishOutcome::Unknown) => Err(unknown()),
             Ok(FinishOutcome::Committing) => {
@@ -140,16 +165,12 @@ impl Session {
                 Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                     .with_detail("It is being committed."))
             }
-            Err(error @ TxnError::Ambiguous) => Err(in_doubt_error(
-                error,
-                "whether the prepared transaction is finished is unknown",
-                "Run the statement again; if the transaction does not exist any more, it is finished.",
-            )),
+            Err(TxnError::Ambiguous) => Err(in_doubt()),
             Err(error) => Err(error.into()),
         }
     }
 }
 
-fn in_doubt_error(error: TxnError, message: &'static str, hint: &'static str) -> Error {
-    Error::new(SqlState::STATEMENT_COMPLETION_UNKNOWN, message).with_hint(hint).with_source(error)
+fn in_doubt_error(message: &'static str, hint: &'static str) -> Error {
+    Error::new(SqlState::STATEMENT_COMPLETION_UNKNOWN, message).with_hint(hint).with_source(TxnError::Ambiguous)
 }

@@ -38,4 +38,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "a damaged replica is emptied, and votes under its old id",
         finder: BugDetector::Test("a_vote_from_an_emptied_replica_is_noticed"),
     },
+    Mutation {
+        name: "full-disk-takes-writes",
+        what: "gateways commit new rows although the disks of their replicas are full",
+        finder: BugDetector::Test("writes_to_full_disks_are_noticed"),
+    },
 ];

@@ -1,11 +1,14 @@
-//! The rows of `quorate.warnings` about passwords and certificates.
+//! The rows of `quorate.warnings`, and their effect on the status.
 
 use crate::support::simulated_cluster;
 use quorate::Node;
+use quorate::node::{Health, StatusWarnings, Voters};
 use quorate_exec::cluster::TrustPolicy::{Always, AsTheCluster, Never};
 use quorate_net::codec;
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::TxnOptions;
+use std::time::Duration;
+use tokio::time::sleep;
 
 const DAY_US: u64 = 86_400_000_000;
 
@@ -60,4 +63,62 @@ async fn the_former_authority_is_warned_of_around_its_end() {
     assert_eq!(told(10_000, 10_089).await.unwrap(), "has ended");
     assert_eq!(told(10_000, 10_090).await, None);
     world.end().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_forgotten_prepared_transaction_is_named_and_delays_no_warning() {
+    let (world, node) = simulated_cluster(3).await;
+    let mut session = super::connect(&node).await;
+    for sql in ["CREATE TABLE t (a int)", "BEGIN", "INSERT INTO t VALUES (1)", "PREPARE TRANSACTION 'it''s'"] {
+        super::execute(&mut session, sql).await.unwrap();
+    }
+    let other = world.running(1).unwrap().0;
+    assert_eq!(warning(&other, "prepared").await, None);
+    sleep(Duration::from_secs(12)).await;
+    let told = warning(&other, "prepared").await.unwrap();
+    assert!(told.starts_with("transaction 'it''s' has been prepared for 12 seconds"), "{told}");
+    assert_eq!(warning(&other, "unchecked").await, None);
+    super::execute(&mut session, "ROLLBACK PREPARED 'it''s'").await.unwrap();
+    assert_eq!(warning(&other, "prepared").await, None);
+    world.end().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_invalid_index_is_named_once_its_build_has_died() {
+    const BUILD: &str = "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS \"Half\" ON t (slow(a))";
+    let (world, node) = simulated_cluster(3).await;
+    let slow = "CREATE FUNCTION slow(a int) RETURNS int IMMUTABLE LANGUAGE plpgsql
+                AS $$ BEGIN PERFORM pg_sleep(1); RETURN a; END $$";
+    for sql in ["CREATE TABLE t AS SELECT generate_series(1, 10) AS a", slow] {
+        node.db().batch(sql).await.unwrap();
+    }
+    let (builder, runtime) = world.running(1).unwrap();
+    drop(runtime.spawn(async move { builder.db().execute(BUILD, ()).await }));
+    sleep(Duration::from_secs(4)).await;
+    let invalid = "SELECT count(*) FROM pg_index WHERE NOT indisvalid";
+    assert_eq!(node.db().query_one::<i64>(invalid, ()).await.unwrap(), 1);
+    assert_eq!(warning(&node, "index").await, None);
+
+    world.crash(1).await;
+    world.start(1).await.unwrap();
+    sleep(Duration::from_secs(10)).await;
+    let told = warning(&node, "index").await.unwrap();
+    assert!(told.starts_with("index public.\"Half\" in database postgres is invalid"), "{told}");
+    node.db().batch("CREATE ROLE app").await.unwrap();
+    let as_app = node.db().session().await.unwrap();
+    as_app.batch("SET ROLE app").await.unwrap();
+    assert_eq!(as_app.query_one::<i64>("SELECT count(*) FROM quorate.warnings", ()).await.unwrap(), 0);
+    node.db().execute(BUILD, ()).await.unwrap();
+    assert_eq!(warning(&node, "index").await, None);
+    world.end().await;
+}
+
+#[test]
+fn only_refused_writes_and_sick_nodes_change_the_verdict() {
+    let ranges = [Voters { all: vec![1], lagging: Vec::new(), has_leader: true }];
+    let health = Health::of(&[(1, true)], ranges.into_iter(), 3);
+    let said = |kind: &str| health.sentence_with_warnings(&StatusWarnings::from_iter([(kind.into(), "so".into())]));
+    for (kind, verdict) in [("disk", "Healthy."), ("node", "Degraded,"), ("writes", "Not available for writes.")] {
+        assert!(said(kind).starts_with(verdict) && said(kind).contains("Warning: so."), "{}", said(kind));
+    }
 }

@@ -1,4 +1,4 @@
-//! The simulated disk of a node: its content after a crash, its latency, and its failures.
+//! The simulated disk of a node: its content after a crash, its latency, its capacity, and its failures.
 //!
 //! ```text
 //!   log      seen     what the node reads: everything appended
@@ -13,6 +13,8 @@
 //!
 //! Invariant: a disk that has failed once takes nothing more until the node starts again.
 
+pub(super) mod filling;
+
 use super::observer::ClusterObserver;
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -22,7 +24,7 @@ use quorate_storage::engine::{EngineView, MemoryEngine, Op, Pairs, TableDamage, 
 use quorate_storage::log::{Entry, LogBatch, MemoryLog};
 use quorate_storage::store::driver::DiskDelays;
 use quorate_storage::store::{BootHistory, LogPosition, PeerPositions, PositionCheck};
-use quorate_storage::{Engine, Error, Keyspace, LogStore, NodeId, RangeId, Span};
+use quorate_storage::{DiskSpace, Engine, Error, Keyspace, LogStore, NodeId, RangeId, Span};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::sync::Arc;
@@ -76,8 +78,18 @@ struct Shared {
     trouble: DiskFaults,
     failed: bool,
     was_put_back: bool,
+    limit: Option<DiskLimit>,
     /// The entries that were appended, and the fsyncs that were asked for.
     counts: (u64, u64),
+}
+
+/// The capacity of a disk. Only the engine takes space, since the log is truncated after a few kilobytes.
+#[derive(Clone, Copy, Debug)]
+struct DiskLimit {
+    capacity: u64,
+    /// The size of the engine at which no byte is free.
+    max_engine_bytes: u64,
+    has_run_out: bool,
 }
 
 /// The content of a disk at one moment.
@@ -115,6 +127,7 @@ impl Disk {
             trouble: DiskFaults::default(),
             failed: false,
             was_put_back: false,
+            limit: None,
             counts: (0, 0),
         };
         Disk { node, shared: Arc::new(Mutex::new(shared)), observer }
@@ -123,6 +136,24 @@ impl Disk {
     /// Changes its faults.
     pub fn set(&self, change: impl FnOnce(&mut DiskFaults)) {
         change(&mut self.shared.lock().trouble);
+    }
+
+    /// Gives the disk a capacity, of which other files take all but `free` bytes.
+    pub fn limit(&self, capacity: u64, free: u64) {
+        let mut shared = self.shared.lock();
+        shared.limit = Some(DiskLimit { capacity, max_engine_bytes: shared.engine.size() + free, has_run_out: false });
+    }
+
+    /// Takes the capacity away. Returns whether a write has failed because of it.
+    pub fn enlarge(&self) -> bool {
+        self.shared.lock().limit.take().is_some_and(|limit| limit.has_run_out)
+    }
+
+    /// The space that the node measures; `None` without a capacity.
+    pub(super) fn space(&self) -> Option<DiskSpace> {
+        let shared = self.shared.lock();
+        let DiskLimit { capacity, max_engine_bytes, .. } = shared.limit?;
+        Some(DiskSpace { capacity, available: max_engine_bytes.saturating_sub(shared.engine.size()) })
     }
 
     /// Simulates a power failure: a suffix of the appends in flight is lost, and a suffix of the engine's unpersisted
@@ -267,7 +298,13 @@ impl Disk {
     }
 
     fn write(&self) -> Result<(), Error> {
-        let shared = self.shared.lock();
+        let shared = &mut *self.shared.lock();
+        if let Some(limit) = &mut shared.limit
+            && shared.engine.size() >= limit.max_engine_bytes
+        {
+            limit.has_run_out = true;
+            return Err(Error::DiskFull("the state".into()));
+        }
         if shared.trouble.full { Err(Error::DiskFull("the state".into())) } else { Ok(()) }
     }
 
