@@ -40,6 +40,7 @@ pub mod database;
 pub mod http;
 mod job;
 pub mod node;
+mod past;
 pub mod server;
 pub mod session;
 pub mod sql;

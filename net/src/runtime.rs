@@ -12,6 +12,7 @@
 //!
 //! A simulated runtime belongs to a [`SimulatedProcess`], which can be paused and killed. A test that pauses tokio's clock on a
 //! current-thread runtime therefore decides time as well as randomness, and the same seed gives the same run.
+//! [`Runtime::set_virtual_wall_clock`] makes a wall clock jump that is not the system's.
 //!
 //! The tasks of a real runtime run where it was made, or where [`Runtime::with_tokio_handle`] says, whichever thread spawns them.
 //!
@@ -23,6 +24,7 @@ use futures::future::BoxFuture;
 use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -38,7 +40,7 @@ pub use tokio::task::JoinHandle;
 pub use tokio::time::Instant;
 
 /// The wall time at which the clock of a seeded runtime begins: 2030-01-01 00:00:00 UTC, in microseconds.
-const SEEDED_EPOCH_US: u64 = 1_893_456_000_000_000;
+pub const SEEDED_EPOCH_US: u64 = 1_893_456_000_000_000;
 
 /// Time, tasks and randomness for one node. Cloning shares the generator.
 #[derive(Clone)]
@@ -63,8 +65,26 @@ struct RuntimeShared {
 
 enum WallClockSource {
     System,
+    Virtual(VirtualWallClock),
+}
+
+/// A wall clock that advances with [`Runtime::now`].
+struct VirtualWallClock {
     /// Tokio's time at the first use. It is read lazily because a runtime is often made before tokio's clock is paused.
-    Virtual(OnceLock<Instant>),
+    start: OnceLock<Instant>,
+    /// The wall time at `start`, in microseconds. It wraps around if the clock is set close to 1970.
+    epoch: AtomicU64,
+}
+
+impl VirtualWallClock {
+    fn new() -> Self {
+        Self { start: OnceLock::new(), epoch: AtomicU64::new(SEEDED_EPOCH_US) }
+    }
+
+    fn elapsed_micros(&self, now: Instant) -> u64 {
+        let passed = now.saturating_duration_since(*self.start.get_or_init(|| now));
+        u64::try_from(passed.as_micros()).unwrap_or(u64::MAX / 2)
+    }
 }
 
 impl Runtime {
@@ -88,13 +108,13 @@ impl Runtime {
     /// A runtime whose randomness and wall time follow from `seed` and tokio's clock.
     #[must_use]
     pub fn seeded(seed: u64) -> Self {
-        Self::new(StdRng::seed_from_u64(seed), WallClockSource::Virtual(OnceLock::new()), None)
+        Self::new(StdRng::seed_from_u64(seed), WallClockSource::Virtual(VirtualWallClock::new()), None)
     }
 
     /// The runtime of a simulated node: as a seeded one, with the tasks and the clock of `process`.
     #[must_use]
     pub fn simulated(seed: u64, process: SimulatedProcess) -> Self {
-        Self::new(StdRng::seed_from_u64(seed), WallClockSource::Virtual(OnceLock::new()), Some(process))
+        Self::new(StdRng::seed_from_u64(seed), WallClockSource::Virtual(VirtualWallClock::new()), Some(process))
     }
 
     fn new(mut source: StdRng, wall: WallClockSource, process: Option<SimulatedProcess>) -> Self {
@@ -128,10 +148,17 @@ impl Runtime {
     pub fn wall_clock_micros(&self) -> u64 {
         match &self.shared.wall {
             WallClockSource::System => system_time_micros(),
-            WallClockSource::Virtual(start) => {
-                let passed = self.now().saturating_duration_since(*start.get_or_init(|| self.now()));
-                SEEDED_EPOCH_US + u64::try_from(passed.as_micros()).unwrap_or(u64::MAX / 2)
+            WallClockSource::Virtual(wall) => {
+                wall.epoch.load(Ordering::Relaxed).wrapping_add(wall.elapsed_micros(self.now()))
             }
+        }
+    }
+
+    /// Sets the wall clock of a seeded or simulated runtime, as an operator or a time server does. [`Runtime::now`] is
+    /// not affected, and neither is a real runtime.
+    pub fn set_virtual_wall_clock(&self, micros: u64) {
+        if let WallClockSource::Virtual(wall) = &self.shared.wall {
+            wall.epoch.store(micros.wrapping_sub(wall.elapsed_micros(self.now())), Ordering::Relaxed);
         }
     }
 
@@ -309,5 +336,17 @@ mod tests {
     #[tokio::test]
     async fn seeded_wall_time_begins_at_its_epoch() {
         assert_eq!(Runtime::seeded(1).wall_clock_micros(), SEEDED_EPOCH_US);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_virtual_wall_clock_runs_on_from_where_it_is_set() {
+        let runtime = Runtime::seeded(1);
+        let began = runtime.now();
+        for time in [2 * SEEDED_EPOCH_US, 7] {
+            runtime.set_virtual_wall_clock(time);
+            runtime.sleep(Duration::from_secs(1)).await;
+            assert_eq!(runtime.wall_clock_micros(), time + 1_000_000);
+        }
+        assert_eq!(runtime.now() - began, Duration::from_secs(2));
     }
 }

@@ -49,6 +49,8 @@ pub mod kind {
     pub const MSG_BROADCAST: u16 = 0x0218;
     /// Asks the oracle for the times of IDs. Known since `Feature::Changes`.
     pub const MSG_TIME_MARKS: u16 = 0x0220;
+    /// Asks the oracle for the state at a moment in the past. Known since `Feature::Outages`.
+    pub const MSG_PAST_STATE: u16 = 0x0221;
     /// Asks a node to make its replica durable if that has reached a generation; answered by a `bool`. Known since `Feature::Merges`.
     pub const MSG_FLUSH_REPLICA: u16 = 0x0228;
     /// A [`crate::router::PiggybackedRead`]; answered by a [`crate::router::PiggybackedReply`]. Known since `Feature::Visits`.

@@ -96,8 +96,10 @@ impl Verification {
 #[crate::boxed]
 pub(crate) async fn expire(archive: &Archive, keep: Duration) -> Result<Expiry> {
     let mut all = Expiry::default();
+    let now = archive.runtime.wall_clock_micros();
+    let since = now.saturating_sub(u64::try_from(keep.as_micros()).unwrap_or(u64::MAX));
     for (source, chain) in archive.chains().await? {
-        let Expiry { manifests, pieces, bytes } = expire_source(archive, &source, &chain, Some(keep), true).await?;
+        let Expiry { manifests, pieces, bytes } = expire_source(archive, &source, &chain, now, since, true).await?;
         all = Expiry {
             manifests: all.manifests + manifests,
             pieces: all.pieces + pieces,
@@ -107,16 +109,16 @@ pub(crate) async fn expire(archive: &Archive, keep: Duration) -> Result<Expiry> 
     Ok(all)
 }
 
-/// Expires one source. Its pieces are listed only if a manifest is deleted, or `seek_orphans` is set.
+/// Expires one source, except for the times from `since` on. Its pieces are listed only if a manifest is deleted,
+/// or `seek_orphans` is set.
 pub(super) async fn expire_source(
     archive: &Archive,
     source: &str,
     chain: &BackupChain,
-    keep: Option<Duration>,
+    now: u64,
+    since: u64,
     seek_orphans: bool,
 ) -> Result<Expiry> {
-    let now = archive.runtime.wall_clock_micros();
-    let since = keep.map_or(0, |keep| now.saturating_sub(u64::try_from(keep.as_micros()).unwrap_or(u64::MAX)));
     let (expired, mut expiry) = (chain.expired(now, since), Expiry::default());
     // Delete the newest first, and manifests before pieces, so that an interrupted expiry leaves no gap.
     for link in expired.iter().rev() {
@@ -131,7 +133,9 @@ pub(super) async fn expire_source(
     let kept: BTreeSet<_> = archive.chain(source).await?.links.iter().map(ends).collect();
     for name in archive.list(&format!("{source}/{PIECES_FOLDER}")).await? {
         let Some((of, begun)) = DataFile::origin(&name).filter(|(of, _)| !kept.contains(of)) else { continue };
-        if gone.contains(&of) || now.saturating_sub(begun) > MIN_ORPHAN_AGE_MICROS {
+        // A job may be writing the next backup now, however old a wrong clock makes its pieces look.
+        let may_be_orphan = seek_orphans || chain.tip().is_some_and(|tip| of.0 < tip.upto);
+        if gone.contains(&of) || may_be_orphan && now.saturating_sub(begun) > MIN_ORPHAN_AGE_MICROS {
             archive.delete(&format!("{source}/{PIECES_FOLDER}/{name}")).await?;
             expiry.pieces += 1;
         }

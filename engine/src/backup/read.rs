@@ -7,6 +7,7 @@ use super::format::chain::{
 use super::format::manifest::{DataFile, decode_versions};
 use crate::error::{Error, Result, SqlState};
 use crate::job::OwnedJob;
+use crate::past;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::StreamExt;
@@ -16,6 +17,7 @@ use quorate_exec::{RowSource, StorageAndIndexId, wall_to_pg};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
+use quorate_txn::oracle::PastMoment;
 use quorate_txn::{Client, Scan, Transaction, TxnId};
 use quorate_types::row::TableKeyPrefix;
 use quorate_types::{TypeContext, Value};
@@ -28,6 +30,7 @@ pub(super) const MANIFEST_READ_CONCURRENCY: usize = 8;
 const PIECES_READ_AHEAD: usize = 2;
 /// Maximum number of intervals that an error lists.
 const MAX_INTERVALS_IN_ERROR: usize = 5;
+const TOO_OLD_HINT: &str = "The history reaches as far back as the retention. RESTORE ... FROM reads a backup.";
 
 /// The state of a cluster at one moment.
 pub(crate) struct ClusterState<'a> {
@@ -47,11 +50,14 @@ pub(crate) struct ClusterState<'a> {
 pub(crate) async fn txn_id_at(client: &Client, moment: PointInTime) -> Result<TxnId> {
     match moment {
         PointInTime::Id(id) => Ok(TxnId(id)),
-        PointInTime::Time(time) => client.oracle().read_id_at(time).await?.ok_or_else(|| {
-            Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
-                .with_hint("The history reaches as far back as the retention. RESTORE ... FROM reads a backup.")
-        }),
+        PointInTime::Time(time) => Ok(past::state_at(client, PastMoment::At(time), TOO_OLD_HINT).await?.id),
     }
+}
+
+/// The moment of an age in the history of this cluster: a time, or an ID if the clock was set meanwhile.
+pub(crate) async fn point_at_age(client: &Client, age: u64) -> Result<PointInTime> {
+    let state = past::state_at(client, PastMoment::Ago(age), TOO_OLD_HINT).await?;
+    Ok(state.time.map_or(PointInTime::Id(state.id.0), PointInTime::Time))
 }
 
 /// The state of this cluster at an ID, which the job holds.
@@ -111,7 +117,19 @@ pub(crate) async fn from_store<'a>(
 ) -> Result<ClusterState<'a>> {
     job.track_transient_error(archive.transient_error());
     let chains = archive.chains().await?;
-    let (source, chain, last) = choose_series(&archive, &chains, &wanted)?;
+    let mut excluded = Vec::new();
+    let (source, chain, last) = loop {
+        let (source, chain, link) = choose_series(&archive, &chains, &wanted, &excluded)?;
+        if let Some(PointInTime::Time(time)) = wanted.moment
+            && time < link.time
+            && chain.has_doubtful_start(&link)
+            && archive.read_manifest(source, link).await?.marks.first().is_none_or(|first| time < first.0)
+        {
+            excluded.push(link);
+        } else {
+            break (source, chain, link);
+        }
+    };
     let path = chain.path(last);
     let (count, mut reads) = (path.len(), Vec::new());
     for link in path {
@@ -168,15 +186,21 @@ fn resolve_point_in_time(link: ManifestName, marks: &[(u64, u64)], moment: Optio
 }
 
 /// The link of a series that covers a moment; a complete one if there is any, and a base before a layer.
-fn find_covering_manifest(chain: &BackupChain, moment: Option<PointInTime>) -> Option<ManifestName> {
-    let Some(moment) = moment else { return chain.tip() };
-    let has = |link: &&ManifestName| match moment {
-        PointInTime::Id(id) => id == link.upto || !link.is_base() && link.after < id && id < link.upto,
-        PointInTime::Time(time) => {
-            time == link.time || time < link.time && chain.before(link).is_some_and(|before| before.time < time)
-        }
-    };
-    chain.links.iter().filter(has).min_by_key(|link| (!chain.is_complete(link), link.after)).copied()
+fn find_covering_manifest(
+    chain: &BackupChain,
+    moment: Option<PointInTime>,
+    excluded: &[ManifestName],
+) -> Result<Option<ManifestName>> {
+    match moment {
+        None => Ok(chain.tip()),
+        Some(PointInTime::Id(id)) => Ok(chain.link_at_id(id)),
+        Some(PointInTime::Time(time)) => chain.link_at_time(time, excluded).map_err(|rivals| {
+            let [first, second] = rivals.map(describe_restore_point);
+            past::ambiguous_time_error()
+                .with_detail(format!("The backups that end at {first} and at {second} both have that time."))
+                .with_hint("Name the state by its ID.")
+        }),
+    }
 }
 
 /// The series that may have what a restore asks for.
@@ -204,16 +228,18 @@ fn ambiguous_series_error(archive: &Archive, chains: &[(String, BackupChain)], r
         .with_hint("Choose one with --source, or in SQL with SOURCE 'name'.")
 }
 
+/// The series and the link that a restore asks for. The `excluded` links are known not to have its time.
 fn choose_series<'c>(
     archive: &Archive,
     chains: &'c [(String, BackupChain)],
     wanted: &RestoreScope<'_>,
+    excluded: &[ManifestName],
 ) -> Result<(&'c str, &'c BackupChain, ManifestName)> {
     let fitting = candidate_series(chains, wanted);
-    let found = fitting.iter().copied();
-    let found: Vec<_> = found
-        .filter_map(|(name, chain)| Some((name.as_str(), chain, find_covering_manifest(chain, wanted.moment)?)))
-        .collect();
+    let mut found = Vec::new();
+    for (name, chain) in &fitting {
+        found.extend(find_covering_manifest(chain, wanted.moment, excluded)?.map(|link| (name.as_str(), chain, link)));
+    }
     let Some(&(source, chain, link)) = found.iter().max_by_key(|(.., link)| link.time) else {
         return Err(time_not_covered_error(archive, &fitting, wanted));
     };

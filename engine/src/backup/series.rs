@@ -33,6 +33,7 @@ use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::keys::USER_PREFIX;
 use quorate_txn::history::holds;
+use quorate_txn::oracle::MAX_CLOCK_SKEW;
 use quorate_txn::{Attempt, Error as TxnError, Transaction, TxnId};
 use std::convert::Infallible;
 use std::sync::{Arc, Weak};
@@ -146,9 +147,10 @@ impl<'a> SeriesWriter<'a> {
             ..ManifestName::default()
         };
         if let Some(tip) = tip.filter(|tip| !full && tip.upto < upto) {
-            let layer = ManifestName { after: tip.upto, parent: tip.mark, time: time.max(tip.time), ..base };
+            let time = date_after(tip.time, time, self.job.client.oracle().agreed_time_micros());
+            let layer = ManifestName { after: tip.upto, parent: tip.mark, time, ..base };
             let retention = self.job.client.participants().retention().unwrap_or(Duration::MAX);
-            let is_due = Duration::from_micros(time.saturating_sub(tip.time)) >= IDLE_LAYER_INTERVAL.min(retention / 2);
+            let is_due = Duration::from_micros(time.abs_diff(tip.time)) >= IDLE_LAYER_INTERVAL.min(retention / 2);
             let added = self.add(&series, layer, even_empty || is_due).await;
             let is_too_old = added.as_ref().is_err_and(|error| error.is(SqlState::SNAPSHOT_TOO_OLD));
             if is_too_old
@@ -261,7 +263,7 @@ impl<'a> SeriesWriter<'a> {
             Some(moment @ PointInTime::Time(time)) => (txn_id_at(client, moment).await?, time),
             Some(PointInTime::Id(id)) => (TxnId(id), self.time_of(TxnId(id)).await?),
             None => {
-                let time = runtime.wall_clock_micros();
+                let time = client.oracle().agreed_time_micros();
                 (client.oracle().read_id().await?.read_id, time)
             }
         };
@@ -308,7 +310,7 @@ impl<'a> SeriesWriter<'a> {
     async fn time_of(&self, id: TxnId) -> Result<u64> {
         let marks = self.job.client.time_marks(id, TxnId(id.0.saturating_add(1)), TIME_MARK_INTERVAL).await?;
         let before = marks.0.iter().rfind(|(_, newest)| *newest <= id).or(marks.0.first());
-        Ok(before.map_or_else(|| self.job.runtime.wall_clock_micros(), |(time, _)| *time))
+        Ok(before.map_or_else(|| self.job.client.oracle().agreed_time_micros(), |(time, _)| *time))
     }
 
     async fn add(&self, series: &NewestBackupSeries, link: ManifestName, even_empty: bool) -> Result<BackupResult> {
@@ -318,8 +320,11 @@ impl<'a> SeriesWriter<'a> {
         let written = self.backup_task(&series_folder(series)).take(link, even_empty).await?;
         let announced = link.mark;
         let link = written.as_ref().map_or(ManifestName { upto: link.after, mark: link.parent, ..link }, |it| it.link);
-        run_txn_with_retries(&self.job.client, |txn| Box::pin(record_manifest(txn, series.clone(), link, announced)))
-            .await?;
+        let now = self.job.client.oracle().agreed_time_micros();
+        run_txn_with_retries(&self.job.client, |txn| {
+            Box::pin(record_manifest(txn, series.clone(), link, announced, now))
+        })
+        .await?;
         let rows = written.iter().flat_map(|manifest| &manifest.pieces).map(|piece| piece.versions).sum();
         Ok(BackupResult { is_full: link.is_base(), id: link.upto, time: link.time, rows, bytes: link.bytes })
     }
@@ -393,8 +398,23 @@ impl<'a> SeriesWriter<'a> {
         {
             run_txn_with_retries(&self.job.client, |txn| Box::pin(move_hold(txn, tenure, TxnId(tip.upto)))).await?;
         }
-        inspect::expire_source(self.archive, &source, &chain, self.work.keep, false).await.map(drop)
+        let now = self.job.client.oracle().agreed_time_micros();
+        inspect::expire_source(self.archive, &source, &chain, now, self.kept_since(&chain, now), false).await.map(drop)
     }
+
+    /// The time from which backups are kept. A clock that jumps ahead counts for as much as the longest layer.
+    fn kept_since(&self, chain: &BackupChain, now: u64) -> u64 {
+        let micros = |duration: Duration| u64::try_from(duration.as_micros()).unwrap_or(u64::MAX);
+        let Some(keep) = self.work.keep.map(micros) else { return 0 };
+        let longest_layer = MAX_SMALL_LAYERS_SPAN_MICROS.min(keep / 2).max(self.work.every.map_or(0, micros));
+        chain.window_start(now, keep, longest_layer)
+    }
+}
+
+/// The date of a backup of the state at `time`, which follows one dated `before`. Dates do not fall, except from one that
+/// a wrong clock has put into the future: that would pass to all backups until it has come.
+fn date_after(before: u64, time: u64, now: u64) -> u64 {
+    if Duration::from_micros(before.saturating_sub(now)) > MAX_CLOCK_SKEW { time } else { time.max(before) }
 }
 
 fn series_folder(series: &NewestBackupSeries) -> String {
@@ -449,6 +469,7 @@ async fn record_manifest(
     series: NewestBackupSeries,
     link: ManifestName,
     announced: u64,
+    now: u64,
 ) -> Result<()> {
     let stored = records::get::<NewestBackupSeries>(txn, &series.suffix()).await?;
     let Some(mut known) = stored.filter(|known| known.writer == series.writer && known.id <= link.upto) else {
@@ -456,7 +477,12 @@ async fn record_manifest(
     };
     known.marks.retain(|mark| ![link.mark, announced].contains(mark));
     known.marks.insert(0, link.mark);
-    let newest = NewestBackupSeries { id: link.upto, time: link.time.max(known.time), store: series.store, ..known };
+    let newest = NewestBackupSeries {
+        id: link.upto,
+        time: date_after(known.time, link.time, now),
+        store: series.store,
+        ..known
+    };
     txn.put(NewestBackupSeries::key(&newest.suffix()), newest.to_bytes());
     Ok(())
 }

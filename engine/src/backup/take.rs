@@ -100,7 +100,8 @@ impl BackupTask<'_> {
     /// Writes the base or layer of `link`. Returns `None`, and writes nothing, if `even_empty` is false and nothing has changed.
     #[crate::boxed]
     pub async fn take(&self, link: ManifestName, even_empty: bool) -> Result<Option<Manifest>> {
-        let mut pieces = PieceWriter::new(self.archive, self.source, &link);
+        let mut pieces =
+            PieceWriter::new(self.archive, self.source, &link, self.job.client.oracle().agreed_time_micros());
         let mut manifest = match self.read(link, &mut pieces).await {
             Ok(manifest) => manifest,
             Err(error) => {
@@ -134,8 +135,10 @@ impl BackupTask<'_> {
                 .catalog
                 .iter()
                 .try_for_each(|(key, id, value)| contents.add_catalog_row(key, *id, value.as_deref()))?;
-            let marks = client.time_marks(TxnId(link.after), TxnId(link.upto), TIME_MARK_INTERVAL).await?;
-            manifest.marks = marks.0.into_iter().map(|(time, id)| (time, id.0)).collect();
+            // The first mark says since when the state at the beginning of the layer had existed.
+            let marks = client.time_marks(TxnId(link.after - 1), TxnId(link.upto), TIME_MARK_INTERVAL).await?;
+            manifest.marks =
+                marks.0.into_iter().map(|(time, id)| (time, id.0)).filter(|it| it.1 >= link.after).collect();
         }
         manifest.catalog.retain(|(key, ..)| contents.has_key(key));
 

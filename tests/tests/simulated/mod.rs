@@ -3,12 +3,15 @@
 //! More seeds: `cargo build --release -p quorate-cli -p quorate-tests --bin simulate`, then `target/release/simulate --help`.
 
 mod capacity;
+mod clocks;
 mod drain;
 mod forming;
 mod grey;
+mod old_transactions;
 mod placement;
 mod planted;
 mod scenes;
+mod stopped;
 mod undecided;
 mod upgrade;
 

@@ -11,6 +11,7 @@
 //! | `scan.rs` | the versions of an interval in the order of their keys; the frontier |
 //! | `ordered.rs` | the versions of an interval in commit order, in bounded memory |
 //! | `holds.rs` | named IDs from which history is kept, and the horizon |
+//! | `age.rs` | the ID that is certain to have an age; collects by it while a process is young |
 //! | `upkeep.rs` | raises the horizon; discards spans below it |
 //!
 //! The changes are the versions that MVCC keeps anyway, and on request the [records](crate::Transaction::record_operation) that some
@@ -21,6 +22,7 @@
 //! Invariant: a read of changes is complete, or fails with [`Error::TooOld`](crate::Error::TooOld).
 //! Invariant: no range raises its history floor above the horizon, and the horizon passes no hold within the limit.
 
+mod age;
 pub mod holds;
 mod ordered;
 mod scan;

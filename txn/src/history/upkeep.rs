@@ -66,12 +66,20 @@ impl Client {
 
     /// The horizon that the retention and open transactions allow.
     async fn horizon_without_holds(&self) -> Result<TxnId> {
-        let participants = self.participants();
-        let aged = match participants.retention_if_not_sampled() {
-            None => participants.sampled_history_floor(),
-            Some(retention) => self.newest_id_at_age(retention).await?,
-        };
-        Ok(participants.oldest_transaction().map_or(aged, |oldest| oldest.min(aged)))
+        let aged = self.retention_floor().await?;
+        Ok(self.participants().oldest_transaction().map_or(aged, |oldest| oldest.min(aged)))
+    }
+
+    /// The ID that was the newest one retention ago; 0 if that is not known, or versions are kept for ever.
+    ///
+    /// # Errors
+    /// [`crate::Error::Unavailable`].
+    #[crate::boxed]
+    pub async fn retention_floor(&self) -> Result<TxnId> {
+        match self.participants().retention_if_not_sampled() {
+            None => Ok(self.participants().sampled_history_floor()),
+            Some(retention) => self.newest_id_at_age(retention).await,
+        }
     }
 
     /// Raises the horizon towards `wanted` as far as the holds allow, and returns it.
@@ -87,16 +95,8 @@ impl Client {
         Ok(horizon)
     }
 
-    /// The ID that was the newest `age` ago; 0 if that is not known for sure.
-    async fn newest_id_at_age(&self, age: Duration) -> Result<TxnId> {
-        match self.newest_id_before_age(age).await? {
-            Some(id) if self.is_clock_within_skew().await? => Ok(id),
-            _ => Ok(TxnId(0)),
-        }
-    }
-
-    /// Tells this node's oracle which times it must remember beyond the retention: those from the oldest hold on. Returns the
-    /// holds that are not lost.
+    /// Tells this node's oracle which times it must remember beyond the retention: those from the oldest hold or
+    /// transaction on. Returns the holds that are not lost.
     ///
     /// # Errors
     /// [`crate::Error::Unavailable`].
@@ -105,7 +105,8 @@ impl Client {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let holds = self.live_holds(&mut txn).await?;
         txn.commit().await?;
-        self.oracle().service().keep_times_from(holds.iter().map(|hold| hold.id).min());
+        let held = holds.iter().map(|hold| hold.id).chain(self.participants().oldest_transaction());
+        self.oracle().service().keep_times_from(held.min());
         Ok(holds)
     }
 

@@ -17,7 +17,9 @@
 
 use super::allocator::{IdAllocation, IdRequest};
 use super::marks::{MAX_MARKS_PER_REPLY, MarkService, MarksRequest, TimeMarks};
+use super::past::{PastMoment, PastRequest, PastService, PastState};
 use super::service::OracleService;
+use super::timeline::UnknownTime;
 use crate::TxnId;
 use crate::admission::with_wait_reason;
 use crate::error::{Error, Result};
@@ -28,7 +30,7 @@ use async_trait::async_trait;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
-use quorate_storage::{NodeId, ORACLE_RANGE};
+use quorate_storage::{Feature, NodeId, ORACLE_RANGE};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use tokio::sync::oneshot;
@@ -68,6 +70,7 @@ pub struct OracleClient {
 struct Shared {
     caller: ServiceCaller<OracleService>,
     marks: ServiceCaller<MarkService>,
+    past: ServiceCaller<PastService>,
     /// Readers that wait for S. Like the other queues, locked for a few instructions.
     reads: Mutex<Queue>,
     /// Writers that wait for S, with or without a commit ID.
@@ -198,10 +201,11 @@ impl OracleClient {
     /// Asks the oracle of this node, or whichever node leads r2.
     pub(crate) fn new(node: NodeId, service: OracleService, peers: PeerAccess) -> OracleClient {
         let marks = ServiceCaller::new(node, Arc::new(MarkService(service.clone())), peers.clone());
+        let past = ServiceCaller::new(node, Arc::new(PastService(service.clone())), peers.clone());
         let caller = ServiceCaller::new(node, Arc::new(service), peers);
         let [reads, writes, commits] = [const { Mutex::new(Queue::NEW) }; 3];
         let (latest, is_spread) = Default::default();
-        OracleClient { shared: Arc::new(Shared { caller, marks, reads, writes, commits, latest, is_spread }) }
+        OracleClient { shared: Arc::new(Shared { caller, marks, past, reads, writes, commits, latest, is_spread }) }
     }
 
     /// Notes whether distance may make answers late.
@@ -263,12 +267,44 @@ impl OracleClient {
     }
 
     /// The largest ID that had been handed out at a time in the past (microseconds since 1970); `None` if that is longer ago
-    /// than the oracle remembers. A time in the future counts as now.
+    /// than the oracle remembers, or ambiguous. A time in the future counts as now.
     #[crate::boxed]
     pub async fn read_id_at(&self, time: u64) -> Result<Option<TxnId>> {
         let ask = IdRequest { as_of: Some(time), confirm: true, ..IdRequest::default() };
         let id = self.send_unbatched(ask).await?.read_id;
         Ok((id > TxnId(0)).then_some(id))
+    }
+
+    /// The state at a moment in the past. Before [`Feature::Outages`], an age is counted back from this node's wall clock.
+    #[crate::boxed]
+    pub async fn state_at(&self, moment: PastMoment) -> Result<std::result::Result<PastState, UnknownTime>> {
+        let caller = &self.shared.caller;
+        if !caller.store().version().has(Feature::Outages) {
+            let time = match moment {
+                PastMoment::At(time) => time,
+                PastMoment::Ago(age) | PastMoment::RunningAge(age) => self.agreed_time_micros().saturating_sub(age),
+            };
+            let id = self.read_id_at(time).await?;
+            return Ok(id.map(|id| PastState { id, time: Some(time) }).ok_or(UnknownTime::Forgotten));
+        }
+        // A task asks, for the reason that `send_unbatched` gives.
+        let (client, (sender, answer)) = (self.clone(), oneshot::channel());
+        caller.tasks().spawn(async move { drop(sender.send(client.ask_for_state(moment).await)) });
+        self.await_answer(answer).await
+    }
+
+    async fn ask_for_state(&self, moment: PastMoment) -> Result<std::result::Result<PastState, UnknownTime>> {
+        let caller = &self.shared.past;
+        let mut reply = caller.call_leader(&PastRequest { moment, asker: Some(caller.node()) }).await?;
+        if reply.witness.is_some_and(|witness| !witness.confirms(caller.node(), caller.store())) {
+            reply = caller.call_leader(&PastRequest { moment, asker: None }).await?;
+        }
+        Ok(reply.state)
+    }
+
+    /// Microseconds since 1970 on the wall clock on which the nodes agree.
+    pub fn agreed_time_micros(&self) -> u64 {
+        self.service().agreed_clock().now_micros()
     }
 
     /// See [`crate::Client::time_marks`].
@@ -335,10 +371,10 @@ impl OracleClient {
     async fn send_unbatched(&self, ask: IdRequest) -> Result<IdAllocation> {
         let (client, (sender, answer)) = (self.clone(), oneshot::channel());
         self.shared.caller.tasks().spawn(async move { drop(sender.send(client.ask(ask).await)) });
-        self.await_allocation(answer).await
+        self.await_answer(answer).await
     }
 
-    async fn await_allocation(&self, answer: oneshot::Receiver<Result<IdAllocation>>) -> Result<IdAllocation> {
+    async fn await_answer<T>(&self, answer: oneshot::Receiver<Result<T>>) -> Result<T> {
         let answer = with_wait_reason(answer, || self.shared.caller.leader_wait_reason());
         answer.await.unwrap_or(Err(Error::Unavailable(Some(ORACLE_RANGE))))
     }
@@ -369,7 +405,7 @@ impl OracleClient {
             return Ok(allocation);
         }
         crate::trace::count_oracle_request();
-        self.await_allocation(self.enqueue(want)).await
+        self.await_answer(self.enqueue(want)).await
     }
 
     fn enqueue(&self, want: IdRequestKind) -> oneshot::Receiver<Result<IdAllocation>> {

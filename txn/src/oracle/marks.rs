@@ -2,6 +2,7 @@
 
 use super::OracleService;
 use super::time_samples::{self, TimeSample};
+use super::timeline::Timeline;
 use crate::TxnId;
 use crate::service::{RangeService, ServiceAnswer, kind};
 use bincode::{Decode, Encode};
@@ -48,21 +49,26 @@ impl RangeService for MarkService {
     type Reply = TimeMarks;
 
     async fn serve(&self, request: &MarksRequest) -> ServiceAnswer<TimeMarks> {
-        self.0.marks(request)
+        self.0.marks(request).await
     }
 }
 
-/// The answer to `request`, from marks in the order of their times.
-pub(super) fn select_marks(marks: impl Iterator<Item = TimeSample>, request: &MarksRequest) -> TimeMarks {
+/// The answer to `request`, from marks in the order of their running times.
+pub(super) fn select_marks(
+    marks: impl Iterator<Item = TimeSample>,
+    request: &MarksRequest,
+    timeline: &Timeline,
+) -> TimeMarks {
     let period = |time: u64| time / request.spacing.max(1);
     let mut chosen: Vec<TimeSample> = Vec::new();
     let mut last: Option<TimeSample> = None;
     for (time, id) in marks {
         let before = last.replace((time, id));
         if id <= request.after {
-            chosen = vec![(time, id)];
+            chosen = vec![(timeline.date_of(time), id)];
         } else if chosen.last().is_none_or(|known| known.1 < id) {
             let time = before.map_or(time, |before| time_samples::latest_allocation_time(before, time));
+            let time = timeline.date_of(time);
             let time = chosen.last().map_or(time, |known| time.max(known.0));
             if chosen.len() > 1 {
                 chosen.pop_if(|known| period(known.0) == period(time));
@@ -84,7 +90,8 @@ mod tests {
     fn an_id_has_the_time_of_the_first_mark_that_covers_it() {
         let marks = [(100, 3), (200, 5), (900, 5), (1_010, 6), (1_020, 8), (60_000_000, 9), (60_000_100, 12)];
         let request = MarksRequest { after: TxnId(5), upto: TxnId(9), spacing: 100 };
-        let marks = select_marks(marks.into_iter().map(|(time, id)| (time, TxnId(id))), &request);
+        let marks = marks.into_iter().map(|(time, id)| (time, TxnId(id)));
+        let marks = select_marks(marks, &request, &Timeline::new(&[], u64::MAX));
         let times = [5, 6, 8, 9, 10].map(|id| marks.time_of(TxnId(id)));
         assert_eq!(times, [None, Some(1_020), Some(1_020), Some(5_001_020), None], "the closing of 9 was lost");
         assert_eq!([899, 1_019, 1_020].map(|time| marks.id_at(time)), [None, Some(TxnId(5)), Some(TxnId(8))]);

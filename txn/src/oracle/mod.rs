@@ -19,21 +19,38 @@
 //! allocated, and the ID is given out only once it is replicated; so no S at or above the ID of a change is ever given
 //! out without the `catalog_id` that reports it.
 //!
-//! For reads in the past, `past` translates a time into the ID that was the newest then; `marks` gives the times of IDs.
+//! The oracle also knows when IDs were handed out, for reads in the past and for the retention:
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `running_clock.rs` | the running time, which no wall clock can move, and the steps of the wall clock |
+//! | `agreed_clock.rs` | corrects this node's wall clock by the median of all |
+//! | `time_samples.rs`, `time_log.rs` | the running times of IDs, in memory and in the log |
+//! | `timeline.rs` | translates between wall times and running times |
+//! | `past.rs`, `marks.rs` | answer with the ID of a time, and with the times of IDs |
 //!
 //! Invariant: IDs strictly increase over all leaders, and no ID is given to two commits.
 //! Invariant: nothing is served before the limit of this term was applied.
 
+mod agreed_clock;
 mod allocator;
 mod client;
 mod leadership;
 mod marks;
+mod past;
+mod running_clock;
 mod service;
+mod time_log;
 mod time_samples;
+mod timeline;
 
+pub use agreed_clock::{AgreedClock, MAX_CLOCK_SKEW, MIN_CLOCKS_FOR_MEDIAN, median_clock_offset};
 pub use allocator::{IdAllocation, IdRequest};
 pub use client::{CommitIds, DatedReadTimestamp, OracleClient, ReadTimestampInfo};
 pub use leadership::TermWitness;
 pub(crate) use marks::MarkService;
 pub use marks::TimeMarks;
+pub(crate) use past::PastService;
+pub use past::{PastMoment, PastState};
 pub use service::OracleService;
+pub use timeline::UnknownTime;

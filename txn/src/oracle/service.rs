@@ -9,25 +9,26 @@
 //!         02 'c'                 catalog ID
 //!         02 't' time (8, BE)    sample      the largest ID handed out before that time
 //!         02 'b'                 burst       IDs that have no closing yet were handed out before this time; absent if all have one
+//!         02 's' time (8, BE)    step        the wall time minus the running time from then on, in two's complement
 //! ```
+//! The times are running times (`running_clock.rs`), in microseconds; `time_log.rs` writes these three.
+//!
 //! Lock order: `writing` (held over a proposal), then `state` (held for a few instructions).
 
+use super::agreed_clock::AgreedClock;
 use super::allocator::{IdAllocation, IdAllocator, IdRequest};
 use super::client::ReadTimestampInfo;
 use super::leadership::{TermConfirmer, TermWitness};
-use super::marks::{self, MarksRequest, TimeMarks};
-use super::time_samples::{self, TimeSample, TimeSamples};
+use super::past::PastMoment;
+use super::running_clock::RunningClock;
+use super::time_samples::TimeSamples;
 use crate::service::{PeerAccess, RangeService, ServiceAnswer, kind};
 use crate::{DominantRequester, TxnId};
-use bytes::Bytes;
 use parking_lot::Mutex;
-use quorate_storage::keys::{ORACLE_PREFIX, prefix_end};
+use quorate_storage::keys::ORACLE_PREFIX;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{
-    Command, Engine, Feature, Keyspace, NodeId, ORACLE_RANGE, Op, ProposalOutcome, RangeId, Role, Span,
-};
-use std::cell::Cell;
+use quorate_storage::{Command, Engine, Keyspace, NodeId, ORACLE_RANGE, Op, ProposalOutcome, RangeId, Role};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -35,11 +36,6 @@ use tokio::sync::MutexGuard;
 
 const ID_LIMIT_KEY: [u8; 2] = [ORACLE_PREFIX, b'l'];
 const CATALOG_ID_KEY: [u8; 2] = [ORACLE_PREFIX, b'c'];
-const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
-const OPEN_BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
-
-/// Maximum number of old samples deleted at once.
-const MAX_SAMPLES_PRUNED_AT_ONCE: usize = 1000;
 
 /// No oracle comes near this ID, so a request for a higher one is invalid.
 const MAX_ID: u64 = u64::MAX / 2;
@@ -47,22 +43,25 @@ const MAX_ID: u64 = u64::MAX / 2;
 /// Hands out IDs while this node leads r2. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct OracleService {
-    shared: Arc<Shared>,
+    pub(super) shared: Arc<Shared>,
 }
 
 #[derive(Debug)]
-struct Shared {
-    peers: PeerAccess,
-    engine: Arc<dyn Engine>,
+pub(super) struct Shared {
+    pub peers: PeerAccess,
+    pub engine: Arc<dyn Engine>,
+    pub clock: AgreedClock,
+    /// Whether the time for which the database was closed counts as running time.
+    pub counts_downtime: AtomicBool,
     confirming: TermConfirmer,
     /// The term served, its IDs, and when they were handed out.
-    state: Mutex<Option<ServedTerm>>,
+    pub state: Mutex<Option<ServedTerm>>,
     /// Counts confirmed requests by the node that asks. Locked for a count or a copy.
     usage: Mutex<DominantRequester>,
     /// How long samples are kept; with `None`, none are taken. Locked for one lookup.
-    retention: Mutex<Option<Duration>>,
+    pub retention: Mutex<Option<Duration>>,
     /// The ID from which samples are kept beyond the retention. Held for one lookup.
-    held: Mutex<Option<TxnId>>,
+    pub held: Mutex<Option<TxnId>>,
     /// Held while the limit or the catalog ID is written.
     writing: tokio::sync::Mutex<()>,
     /// Whether a task is renewing the window.
@@ -73,10 +72,11 @@ struct Shared {
 
 /// A term that is being served.
 #[derive(Debug)]
-struct ServedTerm {
-    term: u64,
-    machine: IdAllocator,
-    past: TimeSamples,
+pub(super) struct ServedTerm {
+    pub term: u64,
+    pub machine: IdAllocator,
+    pub past: TimeSamples,
+    pub clock: RunningClock,
 }
 
 impl RangeService for OracleService {
@@ -128,6 +128,8 @@ impl OracleService {
     pub(crate) fn new(node: NodeId, peers: PeerAccess, engine: Arc<dyn Engine>) -> OracleService {
         let confirming = TermConfirmer::new(node, peers.clone());
         let shared = Shared {
+            clock: AgreedClock::new(peers.runtime.clone()),
+            counts_downtime: AtomicBool::new(peers.transport.is_none()),
             peers,
             engine,
             confirming,
@@ -140,6 +142,11 @@ impl OracleService {
             requests: AtomicU64::new(0),
         };
         OracleService { shared: Arc::new(shared) }
+    }
+
+    /// The wall clock on which the nodes agree. It dates commits while this node leads.
+    pub fn agreed_clock(&self) -> &AgreedClock {
+        &self.shared.clock
     }
 
     /// The node that sent most requests while this one led.
@@ -188,7 +195,7 @@ impl OracleService {
         let allocation = serving.machine.allocate_ids(ask);
         let renew = serving.machine.wants_renewal();
         let given = allocation.filter(|_| retention.is_some() && (ask.commits > 0 || ask.catalog));
-        let sample = given.map(|given| (self.shared.peers.tasks.runtime().wall_clock_micros(), given.read_id));
+        let sample = given.map(|given| (serving.clock.now(&self.shared.clock), given.read_id));
         let opening = sample.filter(|sample| serving.past.record_allocation(sample.0, sample.1));
         let burst = sample.zip(retention).and_then(|((now, _), kept)| serving.past.begin_burst(now, kept));
         drop(state);
@@ -201,51 +208,6 @@ impl OracleService {
             self.shared.peers.tasks.spawn(async move { service.renew().await });
         }
         allocation
-    }
-
-    /// Starts writing an opening and the beginning of a burst. No request waits for them.
-    fn spawn_mark_write(&self, term: u64, opening: Option<TimeSample>, burst: Option<u64>, retention: Duration) {
-        let (tasks, service) = (&self.shared.peers.tasks, self.clone());
-        tasks.spawn(async move {
-            let pruned = opening.and_then(|(now, _)| service.prune_sample_ops(now, retention)).unwrap_or_default();
-            service.write_marks(term, Vec::from_iter(opening), pruned).await;
-        });
-        if let Some(end) = burst {
-            tasks.spawn(self.clone().write_marks_during_burst(term, end, retention));
-        }
-    }
-
-    /// Writes the closings after each spacing, until the burst that is due to end at `end` is over.
-    async fn write_marks_during_burst(self, term: u64, end: u64, retention: Duration) {
-        let (peers, mut next) = (&self.shared.peers, Some(end));
-        while let Some(end) = next.take() {
-            peers.runtime.sleep(time_samples::closing_mark_spacing(retention)).await;
-            let Some(closings) = self.with_served_term(term, |ServedTerm { past, machine, .. }| {
-                let closings =
-                    past.unwritten_closing_marks(machine.newest(), time_samples::closing_mark_spacing(retention));
-                let now = (!closings.is_empty()).then(|| peers.tasks.runtime().wall_clock_micros());
-                next = past.prolong_burst(end, now, retention);
-                closings
-            }) else {
-                return;
-            };
-            // A slow entry must not delay the next one: commits go on meanwhile.
-            let service = self.clone();
-            peers.tasks.spawn(async move { service.write_marks(term, closings, Vec::new()).await });
-        }
-    }
-
-    /// Logs the times of the latest IDs. A node calls this when it stops, so that its successor knows them.
-    #[crate::boxed]
-    pub async fn write_closing_marks(&self) {
-        let retention = *self.shared.retention.lock();
-        let due = self.shared.state.lock().as_mut().and_then(|ServedTerm { term, machine, past }| {
-            let spacing = time_samples::closing_mark_spacing(retention?);
-            past.burst.take().map(|_| (*term, past.unwritten_closing_marks(machine.newest(), spacing)))
-        });
-        if let Some((term, closings)) = due {
-            self.write_marks(term, closings, Vec::new()).await;
-        }
     }
 
     /// Whether this node leads the oracle, as far as it knows.
@@ -275,61 +237,14 @@ impl OracleService {
         *self.shared.held.lock() = held;
     }
 
-    /// The requested marks: from this term's memory, and from the log for earlier terms.
-    pub(super) fn marks(&self, request: &MarksRequest) -> ServiceAnswer<TimeMarks> {
-        let Some(view) = self.shared.peers.store.view(ORACLE_RANGE) else { return ServiceAnswer::NotLeader(None) };
-        match view.role {
-            Role::Leader => {}
-            Role::Candidate => return ServiceAnswer::NotReady,
-            Role::Follower(leader) => return ServiceAnswer::NotLeader(leader),
-        }
-        let recent = {
-            let state = self.shared.state.lock();
-            let serving = state.as_ref().filter(|serving| serving.term == view.term);
-            serving.map(|serving| serving.past.marks(request.after, serving.machine.newest())).unwrap_or_default()
-        };
-        let failed = Cell::new(false);
-        let stored = match recent.first() {
-            Some((_, id)) if *id <= request.after => None,
-            first => {
-                let (from, to) = (self.last_time_of(request.after, &failed), first.map_or(u64::MAX, |first| first.0));
-                Some(self.stored_marks(from, to, &failed))
-            }
-        };
-        let marks = marks::select_marks(stored.into_iter().flatten().chain(recent), request);
-        if failed.get() { ServiceAnswer::NotReady } else { ServiceAnswer::Done(marks) }
-    }
-
-    /// The samples of the log with a time in `[from, to)`. One that cannot be read ends them, and sets `failed`.
-    fn stored_marks(&self, from: u64, to: u64, failed: &Cell<bool>) -> impl Iterator<Item = TimeSample> {
-        let span = Span::new(sample_key(from), sample_key(to.max(from)));
-        self.shared.engine.scan(Keyspace::Data, &span).map_while(move |pair| {
-            failed.set(failed.get() || pair.is_err());
-            self.sample_of(pair)
-        })
-    }
-
-    /// The time of the last sample in the log that is not above `id`, by bisection; 0 if there is none.
-    fn last_time_of(&self, id: TxnId, failed: &Cell<bool>) -> u64 {
-        let (mut low, mut high) = (0, u64::MAX);
-        while high - low > 1 {
-            let middle = low + (high - low) / 2;
-            match self.stored_marks(middle, high, failed).next() {
-                Some((time, newest)) if newest <= id => low = time,
-                _ => high = middle,
-            }
-        }
-        low
-    }
-
     async fn allocate(&self, ask: &IdRequest, view: &ReplicaView) -> Option<IdAllocation> {
         if let Some(time) = ask.as_of {
-            if self.with_allocator(view.term, |_| ()).is_none() {
-                let turn = self.shared.writing.lock().await;
-                self.begin_serving_term(&turn, view).await?;
-            }
+            self.ensure_term_is_served(view).await?;
             let allocation = self.allocate_in_memory(&IdRequest { as_of: None, ..*ask }, view.term)?;
-            return Some(IdAllocation { read_id: self.newest_at(time, view.term, allocation.read_id)?, ..allocation });
+            let timeline = self.timeline(view.term, false)?;
+            let moment = PastMoment::At(time.min(timeline.wall_now()));
+            let state = self.state_at(moment, &timeline, view.term, allocation.read_id)?;
+            return Some(IdAllocation { read_id: state.map_or(TxnId(0), |state| state.id), ..allocation });
         }
         if !ask.catalog
             && ask.above.is_none()
@@ -351,6 +266,14 @@ impl OracleService {
         Some(allocation)
     }
 
+    pub(super) async fn ensure_term_is_served(&self, view: &ReplicaView) -> Option<()> {
+        if self.with_allocator(view.term, |_| ()).is_none() {
+            let turn = self.shared.writing.lock().await;
+            self.begin_serving_term(&turn, view).await?;
+        }
+        Some(())
+    }
+
     /// Begins to serve the term of `view`, if it does not yet. The caller holds the `writing` lock: otherwise two tasks
     /// could both begin the term, and the later would hand out the same IDs again.
     async fn begin_serving_term(&self, _turn: &MutexGuard<'_, ()>, view: &ReplicaView) -> Option<IdAllocator> {
@@ -359,31 +282,16 @@ impl OracleService {
         }
         let mut machine = IdAllocator::start(self.read(&ID_LIMIT_KEY)?, self.read(&CATALOG_ID_KEY)?);
         let limit = machine.next_limit(0);
+        let (clock, mut ops) = self.take_over_times(machine.newest())?;
         if !planted("limit-unwritten") {
-            let mut ops = self.close_predecessor_burst_ops(machine.newest())?;
             ops.push(put(&ID_LIMIT_KEY, limit));
             self.propose(view, ops).await?;
         }
         machine.on_limit_applied(limit);
-        let serving = ServedTerm { term: view.term, machine: machine.clone(), past: TimeSamples::default() };
+        let serving = ServedTerm { term: view.term, machine: machine.clone(), past: TimeSamples::default(), clock };
         *self.shared.state.lock() = Some(serving);
         tracing::info!(term = view.term, limit, "the oracle serves");
         Some(machine)
-    }
-
-    /// The writes that close the burst which an earlier leader has left open, if any. None of its IDs is above `newest`.
-    fn close_predecessor_burst_ops(&self, newest: TxnId) -> Option<Vec<Op>> {
-        let end = self.read(&OPEN_BURST_KEY)?;
-        if end == 0 {
-            return Some(Vec::new());
-        }
-        // The closing comes after that leader's other marks, whatever the clocks say.
-        let earliest = match self.shared.engine.scan_reverse(Keyspace::Data, &Span::prefix(&SAMPLE_PREFIX)).next() {
-            Some(last) => self.sample_of(last)?.0.saturating_add(1),
-            None => 0,
-        };
-        let time = end.min(self.shared.peers.tasks.runtime().wall_clock_micros()).max(earliest);
-        Some(vec![put(&sample_key(time), newest.0), delete(&OPEN_BURST_KEY)])
     }
 
     async fn advance(&self, view: &ReplicaView, machine: &IdAllocator, above: u64) -> Option<()> {
@@ -420,58 +328,11 @@ impl OracleService {
         self.with_served_term(term, |serving| act(&mut serving.machine))
     }
 
-    fn with_served_term<T>(&self, term: u64, act: impl FnOnce(&mut ServedTerm) -> T) -> Option<T> {
+    pub(super) fn with_served_term<T>(&self, term: u64, act: impl FnOnce(&mut ServedTerm) -> T) -> Option<T> {
         self.shared.state.lock().as_mut().filter(|serving| serving.term == term).map(act)
     }
 
-    /// The newest ID at a time in the past: from this term's memory, else from the log. 0 if unknown.
-    fn newest_at(&self, time: u64, term: u64, newest: TxnId) -> Option<TxnId> {
-        let oldest = {
-            let state = self.shared.state.lock();
-            let serving = state.as_ref().filter(|serving| serving.term == term)?;
-            match serving.past.newest_id_at(time, newest) {
-                Ok(id) => return Some(id),
-                Err(oldest) => oldest,
-            }
-        };
-        let (first, end) = (sample_key(0), prefix_end(&SAMPLE_PREFIX));
-        let split = sample_key(time.saturating_add(1));
-        let engine = &self.shared.engine;
-        let mut before = engine.scan_reverse(Keyspace::Data, &Span::new(first, split.clone()));
-        let Some(before) = before.next() else { return Some(TxnId(0)) };
-        let next = match engine.scan(Keyspace::Data, &Span::new(split, end)).next() {
-            Some(next) => self.sample_of(next)?.1,
-            None => oldest.map_or(newest, |(_, id)| id),
-        };
-        Some(time_samples::id_between_marks(self.sample_of(before)?, next, time))
-    }
-
-    /// The deletions of the samples that are older than the retention.
-    fn prune_sample_ops(&self, now: u64, retention: Duration) -> Option<Vec<Op>> {
-        let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
-        let held = *self.shared.held.lock();
-        // A failed read gives too early a time, which only keeps more.
-        let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held, &Cell::new(false))));
-        let old = self.shared.engine.scan_reverse(Keyspace::Data, &Span::new(sample_key(0), sample_key(kept)));
-        // Keep the newest of the old samples: it answers for the time right after it.
-        old.skip(1).take(MAX_SAMPLES_PRUNED_AT_ONCE).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
-    }
-
-    /// Writes samples and the present state of the burst to the log, in one entry with `ops`.
-    async fn write_marks(&self, term: u64, samples: Vec<TimeSample>, mut ops: Vec<Op>) {
-        let store = &self.shared.peers.store;
-        let Some(view) = store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
-        ops.extend(samples.into_iter().map(|(time, newest)| put(&sample_key(time), newest.0)));
-        if store.version().has(Feature::Bursts) {
-            let Some(burst) = self.with_served_term(term, |serving| serving.past.burst) else { return };
-            ops.push(burst.map_or_else(|| delete(&OPEN_BURST_KEY), |end| put(&OPEN_BURST_KEY, end)));
-        }
-        if !ops.is_empty() && self.propose(&view, ops).await.is_none() {
-            tracing::debug!(term, "the time of an ID was not written down");
-        }
-    }
-
-    fn read(&self, key: &[u8]) -> Option<u64> {
+    pub(super) fn read(&self, key: &[u8]) -> Option<u64> {
         match self.shared.engine.get(Keyspace::Data, key) {
             Ok(None) => Some(0),
             Ok(Some(bytes)) => bytes.as_ref().try_into().ok().map(u64::from_be_bytes),
@@ -482,13 +343,7 @@ impl OracleService {
         }
     }
 
-    fn sample_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<TimeSample> {
-        let (key, value) = pair.map_err(|error| self.report_read_failure(error)).ok()?;
-        let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
-        Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
-    }
-
-    fn report_read_failure(&self, error: quorate_storage::Error) {
+    pub(super) fn report_read_failure(&self, error: quorate_storage::Error) {
         tracing::error!(%error, "the oracle cannot read its state");
         if matches!(error, quorate_storage::Error::DamagedTable(_)) {
             self.shared.peers.store.read_failed(ORACLE_RANGE, error);
@@ -499,7 +354,7 @@ impl OracleService {
         self.propose(view, vec![put(key, value)]).await
     }
 
-    async fn propose(&self, view: &ReplicaView, ops: Vec<Op>) -> Option<()> {
+    pub(super) async fn propose(&self, view: &ReplicaView, ops: Vec<Op>) -> Option<()> {
         let (generation, term) = (view.descriptor.generation, view.term);
         let command = Command { generation, term, guards: Vec::new(), ops, admin: None };
         match self.shared.peers.store.propose(ORACLE_RANGE, command).await {
@@ -509,14 +364,10 @@ impl OracleService {
     }
 }
 
-fn sample_key(time: u64) -> Vec<u8> {
-    [SAMPLE_PREFIX.as_slice(), &time.to_be_bytes()].concat()
-}
-
-fn put(key: &[u8], value: u64) -> Op {
+pub(super) fn put(key: &[u8], value: u64) -> Op {
     Op::Put { keyspace: Keyspace::Data, key: key.to_vec(), value: value.to_be_bytes().to_vec() }
 }
 
-fn delete(key: &[u8]) -> Op {
+pub(super) fn delete(key: &[u8]) -> Op {
     Op::Delete { keyspace: Keyspace::Data, key: key.to_vec() }
 }

@@ -23,7 +23,7 @@
 //! deadline. A successor that finds one writes the missing closing at that time. No request waits for these entries: if
 //! the oracle's log stalls and its leader then dies, the commits during the stall are dated at its beginning.
 //!
-//! Clocks serve only to translate a time that a user gives. The result is always the ID of a state that existed, and no
+//! All these times are running times (`running_clock.rs`). The result is always the ID of a state that existed, and no
 //! ordering depends on a clock.
 
 use crate::TxnId;
@@ -41,7 +41,7 @@ const OPENING_MARK_INTERVAL: Duration = Duration::from_secs(5);
 /// The minimum interval between two closings, and their maximum number per retention period.
 const CLOSING_MARK_INTERVAL_AND_COUNT: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
 
-/// A time in microseconds since 1970, and the largest ID handed out before.
+/// A running time in microseconds, and the largest ID handed out before.
 pub(super) type TimeSample = (u64, TxnId);
 
 /// A run of IDs that were handed out in quick succession.
@@ -70,7 +70,7 @@ impl TimeSamples {
     /// the log.
     pub fn record_allocation(&mut self, now: u64, newest: TxnId) -> bool {
         match self.fine.back_mut() {
-            // Also absorbs all IDs after the clock was set back, until it has caught up.
+            // While marks have wall times, this also absorbs all IDs after the clock was set back.
             Some(last) if now < last.first.0.saturating_add(micros(FINE_SAMPLE_DURATION)) => {
                 last.end = last.end.max(now)
             }
@@ -170,7 +170,7 @@ fn burst_end(now: u64, retention: Duration) -> u64 {
     now.saturating_add(micros(closing_mark_spacing(retention) * 5 / 4))
 }
 
-fn micros(duration: Duration) -> u64 {
+pub(super) fn micros(duration: Duration) -> u64 {
     u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 

@@ -5,7 +5,7 @@ use crate::api::{Blob, RangeRequest, Reply};
 use crate::broadcast::BroadcastReceiver;
 use crate::deadlock::DeadlockDetector;
 use crate::inspect::{CommitCounters, NodeTxnReport, OpenTransactions};
-use crate::oracle::{MarkService, OracleService, TermWitness};
+use crate::oracle::{MarkService, OracleService, PastService, TermWitness};
 use crate::participant::Participants;
 use crate::service::{MAX_PAYLOAD_BYTES, kind, serve_encoded};
 use bytes::Bytes;
@@ -51,6 +51,7 @@ impl RpcServer {
             }
             kind::MSG_ORACLE => serve_encoded(&*self.oracle, payload).await,
             kind::MSG_TIME_MARKS => serve_encoded(&MarkService(OracleService::clone(&self.oracle)), payload).await,
+            kind::MSG_PAST_STATE => serve_encoded(&PastService(OracleService::clone(&self.oracle)), payload).await,
             kind::MSG_DIRECTORY => serve_encoded(&*self.directory, payload).await,
             kind::MSG_LOCK_WAIT_REPORT => serve_encoded(&*self.detector, payload).await,
             kind::MSG_GATEWAY_HEARTBEAT => {

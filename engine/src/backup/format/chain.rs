@@ -17,6 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// How long small layers stay after a longer one covers them, in microseconds: a restore may be reading them.
 const COVERED_LAYER_GRACE_MICROS: u64 = 3_600_000_000;
+/// Of two layers that have one time, one that is so many times as long as the other spans a jump of the clock.
+const MIN_LENGTH_RATIO_OF_JUMP: u64 = 10;
 
 /// The name of a manifest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -138,6 +140,69 @@ impl BackupChain {
         path
     }
 
+    /// The link that has an ID.
+    pub fn link_at_id(&self, id: u64) -> Option<ManifestName> {
+        let has = |link: &&ManifestName| id == link.upto || !link.is_base() && link.after < id && id < link.upto;
+        self.links.iter().filter(has).min_by_key(|link| self.rank(link)).copied()
+    }
+
+    /// Whether the clock was set back during a layer, so that its end is dated before its beginning.
+    fn is_set_back(&self, link: &ManifestName) -> bool {
+        self.before(link).is_some_and(|before| before.time > link.time)
+    }
+
+    /// Whether the names do not tell from when on a layer has the times, since the clock was set back during it or the
+    /// layer before. Its first mark does.
+    pub fn has_doubtful_start(&self, link: &ManifestName) -> bool {
+        self.is_set_back(link) || self.before(link).is_some_and(|before| self.is_set_back(&before))
+    }
+
+    /// The link that has a time, unless it is `excluded`. Fails with two of them if a clock that was set back has
+    /// passed the time twice.
+    pub fn link_at_time(
+        &self,
+        time: u64,
+        excluded: &[ManifestName],
+    ) -> Result<Option<ManifestName>, Box<[ManifestName; 2]>> {
+        let start = |link: &ManifestName| {
+            if self.is_set_back(link) {
+                self.links.iter().rfind(|it| it.upto < link.upto && it.time < link.time).map_or(0, |it| it.time)
+            } else {
+                self.before(link).map_or(link.time, |before| before.time)
+            }
+        };
+
+        // The best link of each pass of the clock over the time.
+        let mut passes: Vec<ManifestName> = Vec::new();
+        let mut is_new_pass = true;
+        for link in &self.links {
+            is_new_pass |= link.time < time || self.is_set_back(link);
+            let has_time = time == link.time || time < link.time && start(link) < time;
+            if !has_time || excluded.contains(link) {
+                continue;
+            }
+            match passes.last_mut() {
+                Some(best) if !is_new_pass => *best = std::cmp::min_by_key(*best, *link, |it| self.rank(it)),
+                _ => passes.push(*link),
+            }
+            is_new_pass = false;
+        }
+
+        let length = |link: &ManifestName| link.time.saturating_sub(start(link));
+        passes.indirect_sort_by_key(length);
+        match *passes.as_slice() {
+            [first, second, ..] if length(&second) / MIN_LENGTH_RATIO_OF_JUMP < length(&first) => {
+                Err(Box::new([first, second]))
+            }
+            _ => Ok(passes.first().copied()),
+        }
+    }
+
+    /// Orders the links that have one moment: complete ones first, and a base before a layer.
+    fn rank(&self, link: &ManifestName) -> (bool, u64) {
+        (!self.is_complete(link), link.after)
+    }
+
     /// The IDs at which a manifest should end and none does.
     pub fn gaps(&self) -> Vec<u64> {
         let ends: BTreeSet<(u64, u64)> = self.links.iter().map(|link| (link.upto, link.mark)).collect();
@@ -160,6 +225,22 @@ impl BackupChain {
             }
         }
         runs
+    }
+
+    /// The time from which backups are needed to restore the last `keep` microseconds for which the series was written.
+    /// The time between two points counts up to `max_pause`; more than that is an outage, or a jump of the clock.
+    pub fn window_start(&self, now: u64, keep: u64, max_pause: u64) -> u64 {
+        let (mut since, mut later, mut left) = (now.saturating_sub(keep), now, keep);
+        for link in self.links.iter().rev() {
+            let pause = later.saturating_sub(link.time).min(max_pause);
+            if left <= pause {
+                return since.min(later - left);
+            }
+            left -= pause;
+            later = link.time;
+            since = since.min(link.time);
+        }
+        since
     }
 
     /// The manifests that are needed neither for the times from `since` on nor for the newest backup.
@@ -208,6 +289,34 @@ mod tests {
         let broken = chain(&[(0, 10), (14, 19), (19, 23)]);
         assert_eq!((broken.is_complete(&broken.tip().unwrap()), broken.gaps()), (false, vec![14]));
         assert_eq!(ManifestName::parse(whole.links[1].path("s").rsplit('/').next().unwrap()), Some(whole.links[1]));
+    }
+
+    #[test]
+    fn a_time_that_the_clock_has_passed_twice_is_found_or_refused() {
+        let found = |times: [u64; 5], time| {
+            let mut links = chain(&[(0, 1), (1, 2), (2, 3), (3, 4), (4, 5)]).links;
+            links.iter_mut().zip(times).for_each(|(link, time)| link.time = time);
+            let found = BackupChain::new(links).link_at_time(time, &[]);
+            found.map(|link| link.map(|link| link.upto)).map_err(|rivals| rivals.map(|link| link.upto))
+        };
+        assert_eq!(
+            [999, 1000, 1015].map(|time| found([1000, 1010, 1020, 1030, 1040], time)),
+            [None, Some(1), Some(3)].map(Ok)
+        );
+        assert_eq!(found([1000, 1010, 9000, 1030, 1040], 1035), Ok(Some(5)), "one backup is dated ahead");
+        assert_eq!(found([1000, 1010, 9000, 1030, 1040], 1025), Ok(Some(4)), "the layer after it");
+        assert_eq!(found([1000, 1010, 20, 1030, 1040], 1005), Ok(Some(2)), "one backup is dated behind");
+        assert_eq!(found([1000, 1010, 1020, 1010, 1020], 1015), Err([3, 5]));
+    }
+
+    #[test]
+    fn a_jump_of_the_clock_hardly_shortens_the_window() {
+        let mut chain = chain(&[(0, 100), (100, 110), (110, 120), (120, 130), (130, 140)]);
+        assert_eq!(chain.window_start(145, 30, 10), 115);
+        assert_eq!(chain.window_start(9_000, 30, 10), 120);
+        chain.links[4].time = 8_995;
+        assert_eq!(chain.window_start(9_000, 30, 10), 115, "the newest backup has the wrong time too");
+        assert_eq!(chain.window_start(9_000, 300, 10), 100);
     }
 
     #[test]

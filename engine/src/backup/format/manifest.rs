@@ -87,8 +87,9 @@ pub(in crate::backup) struct PieceWriter {
 }
 
 impl PieceWriter {
-    pub fn new(archive: &Arc<Archive>, source: &str, link: &ManifestName) -> PieceWriter {
-        let (now, attempt) = (archive.runtime.wall_clock_micros(), archive.runtime.random_u64() as u32);
+    /// A writer whose pieces are dated `now`.
+    pub fn new(archive: &Arc<Archive>, source: &str, link: &ManifestName, now: u64) -> PieceWriter {
+        let attempt = archive.runtime.random_u64() as u32;
         PieceWriter {
             archive: archive.clone(),
             source: source.to_owned(),

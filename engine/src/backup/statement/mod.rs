@@ -125,7 +125,7 @@ impl Session {
 
     async fn check_maintenance_allowed(&self, statement: &MaintenanceStatement) -> Result<()> {
         let (tag, role) = (statement.tag(), self.identity.actor.role);
-        if !self.current_catalog().await?.role(role).is_some_and(|role| role.superuser) {
+        if !self.catalog_for_statement().await?.role(role).is_some_and(|role| role.superuser) {
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("must be superuser to run {tag}")));
         }
         use MaintenanceStatement::{CreateStore, DropStore, Expire, Restore};
@@ -336,7 +336,7 @@ impl Session {
 
     async fn database_named(&self, name: Option<&str>) -> Result<Option<u32>> {
         let Some(name) = name else { return Ok(None) };
-        let found = self.current_catalog().await?.database_named(name).map(|database| database.id.0);
+        let found = self.catalog_for_statement().await?.database_named(name).map(|database| database.id.0);
         let missing = || Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist"));
         found.map(Some).ok_or_else(missing)
     }

@@ -12,6 +12,7 @@ use crate::error::Result;
 use crate::node::Locality;
 use crate::node::membership::version::StoredVersion;
 use crate::node::options::MemoryStorage;
+use crate::node::upkeep::aging::run_startup_gc;
 use crate::node::{ClusterSettings, Node, start};
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Transport};
@@ -105,6 +106,10 @@ impl Node {
         };
         let faults = ground.runtime.rng(SPILL_FAULT_RANDOM_STREAM).next_u64();
         let node = start::build(ground, Some(NetworkSetup::Given(attach))).await?;
+        // Without a retention this task would collect nothing, and only change the schedule of the run.
+        if cluster.retention.is_some() {
+            node.inner.running.tasks.spawn(run_startup_gc(Arc::downgrade(&node.inner)));
+        }
         node.gateway().memory.set_spill_area(SpillArea::new(None, SPILL_QUOTA_BYTES).with_faults(faults));
         // Simulated transactions have few keys, so half of the nodes reserve spans for any number.
         if faults.is_multiple_of(2) {

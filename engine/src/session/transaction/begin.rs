@@ -2,14 +2,15 @@
 
 use super::block::TransactionBlock;
 use crate::error::{Error, SqlState};
-use crate::session::statement::deadline::Deadline;
-use crate::session::{CancelHandle, Gateway, Session};
-use quorate_exec::{pg_to_wall, wall_to_pg};
+use crate::past::as_of_id;
+use crate::session::cancel::run_with_cancel_and_timeout;
+use crate::session::{Gateway, Session};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, TransactionModes};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::{FirstOperation, Isolation, Transaction, TxnId, TxnOptions};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,12 +31,12 @@ pub(in crate::session) enum StartMode {
     Keep,
 }
 
-/// For whom a transaction is begun, which decides what ends a wait for the catalog.
+/// For whom a transaction is begun, which decides what ends a wait for the oracle or the catalog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::session) enum BeginPurpose {
     /// A client's statement: its timeout and a cancel request do.
     Statement,
-    /// The session's own work, which may be the cleanup after a cancelled statement: nothing does.
+    /// The session's own work, which may be the cleanup after a cancelled statement: they do only in an outage.
     Own,
 }
 
@@ -163,6 +164,31 @@ impl Session {
         if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
             self.materialize_streams().await;
         }
+        let started = match purpose {
+            BeginPurpose::Statement => {
+                let cancel = self.cancel.clone();
+                let runtime = self.gateway.runtime.clone();
+                let mut left = self.time_left();
+                let starting = pin!(self.start_statement_in_block(first, start, now));
+                run_with_cancel_and_timeout(&cancel, &runtime, &mut left, starting).await
+            }
+            BeginPurpose::Own => self.outage_watch().run(pin!(self.start_statement_in_block(first, start, now))).await,
+        };
+        match &started {
+            Ok(()) if self.block.as_ref().is_some_and(|block| block.explicit) => self.register_job(),
+            Err(error) if error.is(SqlState::QUERY_CANCELED) => self.gateway.read_catalog_in_background(),
+            _ => {}
+        }
+        started
+    }
+
+    /// Gives the open block its transaction, and that its S and catalog. The future may be dropped at any wait.
+    async fn start_statement_in_block(
+        &mut self,
+        first: FirstOperation,
+        start: StartMode,
+        now: Instant,
+    ) -> Result<(), Error> {
         let lock_timeout = self.lock_timeout();
         let Some(block) = &mut self.block else { return Ok(()) };
         if let Some(txn) = &mut block.txn {
@@ -177,26 +203,27 @@ impl Session {
                     _ => txn.restart_statement().await?,
                 }
             }
-            if std::mem::take(&mut block.is_behind) {
+            if block.is_behind {
                 txn.advance_past_lock_holder().await?;
+                block.is_behind = false;
             }
             block.unguarded.drain(..).for_each(|rows| txn.require_valid_at_commit(rows, &None));
             // S may have moved over a change of the catalog.
             if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
-                let newer = read_catalog(&self.gateway, txn, purpose, &self.deadline, &self.cancel).await?;
+                let newer = read_catalog(&self.gateway, txn).await?;
                 block.rebase_on_newer_catalog(newer);
             }
-            return self.refresh_rights(purpose, now).await;
+            return self.refresh_rights(now).await;
         }
         if let Some(as_of) = block.as_of {
-            let read_id = as_of_id(&self.gateway, as_of).await?;
+            let read_id = as_of_id(&self.gateway.client, as_of).await?;
             let mut txn = self.gateway.client.begin_as_of(read_id).await?;
             txn.set_lock_timeout(lock_timeout);
             txn.attach_session(&self.state.keeper);
-            let view = read_catalog(&self.gateway, &txn, purpose, &self.deadline, &self.cancel).await?;
+            let view = read_catalog(&self.gateway, &txn).await?;
             let Some(block) = &mut self.block else { return Ok(()) };
             (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
-            return self.refresh_rights(purpose, now).await;
+            return self.refresh_rights(now).await;
         }
         let options = block.options(first);
         (block.rights, block.rights_read) = (None, Some(now));
@@ -212,7 +239,7 @@ impl Session {
         };
         let view = match self.gateway.catalog.cached(&txn) {
             Some(view) => view,
-            None => read_catalog(&self.gateway, &txn, purpose, &self.deadline, &self.cancel).await?,
+            None => read_catalog(&self.gateway, &txn).await?,
         };
         let Some(block) = &mut self.block else { return Ok(()) };
         // A stale transaction has relied on news of the catalog that may be almost a second old.
@@ -276,32 +303,6 @@ impl Session {
 
 /// The catalog as `txn` must see it.
 #[crate::boxed]
-async fn read_catalog(
-    gateway: &Arc<Gateway>,
-    txn: &Transaction,
-    purpose: BeginPurpose,
-    deadline: &Deadline,
-    cancel: &CancelHandle,
-) -> Result<Arc<CatalogView>, Error> {
-    match purpose {
-        BeginPurpose::Statement => deadline.await_catalog(cancel, gateway, gateway.catalog.catalog_for(txn)).await,
-        BeginPurpose::Own => gateway.catalog.catalog_for(txn).await,
-    }
-}
-
-/// The ID of the state that AS OF SYSTEM TIME names.
-async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
-    let now = wall_to_pg(gateway.runtime.wall_clock_micros());
-    let time = match as_of {
-        AsOf::Id(id) => return Ok(TxnId(id)),
-        AsOf::Ago(age) => now.saturating_sub(age),
-        AsOf::Time(time) => time,
-    };
-    if time > now {
-        return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "AS OF SYSTEM TIME lies in the future"));
-    }
-    gateway.client.oracle().read_id_at(pg_to_wall(time)).await?.ok_or_else(|| {
-        Error::new(SqlState::SNAPSHOT_TOO_OLD, "no state of that time is kept")
-            .with_hint("Read a newer state, or raise the cluster setting retention.")
-    })
+async fn read_catalog(gateway: &Gateway, txn: &Transaction) -> Result<Arc<CatalogView>, Error> {
+    gateway.catalog.catalog_for(txn).await
 }

@@ -69,6 +69,16 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: BugDetector::Test("a_hold_keeps_changes_until_it_is_older_than_the_limit"),
     },
     Mutation {
+        name: "silent-reads-forgotten",
+        what: "the transactions of a silent gateway lose their history together with their locks",
+        finder: BugDetector::Test("a_long_read_outlasts_a_cut_of_its_gateway"),
+    },
+    Mutation {
+        name: "read-end-unannounced",
+        what: "a gateway falls silent when its last transaction ends, which then keeps its history",
+        finder: BugDetector::Test("the_end_of_a_long_read_reaches_every_node"),
+    },
+    Mutation {
         name: "freed-above-horizon",
         what: "a dropped table is freed while UNDROP or a read of the past may need it",
         finder: BugDetector::Test("a_table_that_was_dropped_within_the_retention_keeps_its_rows"),
@@ -97,5 +107,15 @@ pub(super) const BUGS: &[Mutation] = &[
         name: "subscription-retries-unknown",
         what: "a subscription repeats a commit whose outcome is unknown, without reading its position again",
         finder: BugDetector::Test("a_subscription_applies_a_commit_of_unknown_outcome_once"),
+    },
+    Mutation {
+        name: "retention-by-wall-clock",
+        what: "a wall clock that jumps ahead makes history old enough to be collected",
+        finder: BugDetector::Test("a_retention_by_the_wall_clock_is_noticed"),
+    },
+    Mutation {
+        name: "clock-jump-unrecorded",
+        what: "the oracle records no step when its wall clock jumps, so times name other states",
+        finder: BugDetector::Test("an_unrecorded_jump_is_noticed"),
     },
 ];
