@@ -95,12 +95,25 @@ pub struct LockContentionReport {
     pub gates: Vec<(i32, ObjectLockGate)>,
 }
 
+/// An open transaction as a reader of history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct HistoryReader {
+    /// The number of its session; `None` for the node's own work.
+    pub session: Option<i32>,
+    /// The ID at which it began, and from which it keeps history.
+    pub birth: TxnId,
+    /// Whether it has given way to a disk that ran short, and so keeps nothing.
+    pub is_lost: bool,
+}
+
 /// The transactions of a gateway that have begun and not ended.
 #[derive(Debug)]
 pub(crate) struct OpenTransactions {
     runtime: Runtime,
     /// Held for one change or lookup.
     transactions: Mutex<Slab<OpenTransactionInfo>>,
+    /// No transaction that began at this ID or later has lost its history. It spares the others the lock.
+    lost_below: AtomicU64,
 }
 
 /// The place of a transaction in [`OpenTransactions`], until it ends.
@@ -118,9 +131,21 @@ struct OpenTransactionInfo {
     at: Option<Arc<Job>>,
     passed: PassedGates,
     isolation: Isolation,
+    /// The ID below which it has given up its history, if it has.
+    lost_below: Option<TxnId>,
 }
 
 impl OpenTransactionInfo {
+    /// A placeholder, which begins at 0, reads nothing.
+    fn keeps_history(&self) -> bool {
+        self.lost_below.is_none() && self.age.0 > TxnId(0)
+    }
+
+    fn as_history_reader(&self) -> HistoryReader {
+        let session = self.at.as_ref().map(|job| job.session);
+        HistoryReader { session, birth: self.age.0, is_lost: self.lost_below.is_some() }
+    }
+
     /// The names under which ranges know the transaction.
     fn attempts(&self) -> impl Iterator<Item = Attempt> {
         std::iter::once(self.attempt).chain(self.locker)
@@ -130,14 +155,21 @@ impl OpenTransactionInfo {
 impl OpenTransactions {
     /// An empty list.
     pub fn new(runtime: Runtime) -> OpenTransactions {
-        OpenTransactions { runtime, transactions: Mutex::default() }
+        OpenTransactions { runtime, transactions: Mutex::default(), lost_below: AtomicU64::new(0) }
     }
 
     /// Registers a transaction under its first attempt.
     pub fn register(&self, first: Attempt, isolation: Isolation) -> OpenTransactionEntry {
         let age = (first.birth, first.counter);
-        let working =
-            OpenTransactionInfo { age, attempt: first, locker: None, at: None, passed: PassedGates::new(), isolation };
+        let working = OpenTransactionInfo {
+            age,
+            attempt: first,
+            locker: None,
+            at: None,
+            passed: PassedGates::new(),
+            isolation,
+            lost_below: None,
+        };
         OpenTransactionEntry(self.transactions.lock().insert(working))
     }
 
@@ -180,9 +212,40 @@ impl OpenTransactions {
         self.transactions.lock().len()
     }
 
-    /// The oldest open transaction: the ID at which it began, and its first attempt's counter.
-    pub fn oldest(&self) -> Option<(TxnId, u64)> {
-        self.transactions.lock().iter().map(|(_, working)| working.age).min()
+    /// The least ID from which history is kept by the transactions whose first attempt's counter is below `counter`.
+    pub fn oldest_birth_before(&self, counter: u64) -> Option<TxnId> {
+        let all = self.transactions.lock();
+        let counted = all.iter().filter(|(_, working)| working.keeps_history() && working.age.1 < counter);
+        counted.map(|(_, working)| working.age.0).min()
+    }
+
+    /// The transactions that read, oldest first.
+    pub fn history_readers(&self) -> Vec<HistoryReader> {
+        let all = self.transactions.lock();
+        let reading = oldest_first(&all).filter(|working| working.age.0 > TxnId(0));
+        reading.map(OpenTransactionInfo::as_history_reader).take(MAX_REPORTED_ENTRIES).collect()
+    }
+
+    /// Takes their history from the transactions that began below `floor`, and returns those that still had it.
+    pub fn give_up_history_below(&self, floor: TxnId) -> Vec<HistoryReader> {
+        let mut lost = Vec::new();
+        for (_, working) in self.transactions.lock().iter_mut() {
+            if working.keeps_history() && working.age.0 < floor {
+                self.lost_below.fetch_max(floor.0, Ordering::Relaxed);
+                working.lost_below = Some(floor);
+                lost.push(working.as_history_reader());
+            }
+        }
+        lost
+    }
+
+    /// The ID below which the transaction that began at `birth` has lost its history, if it has.
+    #[inline]
+    pub fn lost_history_floor(&self, listed: OpenTransactionEntry, birth: TxnId) -> Option<TxnId> {
+        if birth.0 >= self.lost_below.load(Ordering::Relaxed) {
+            return None;
+        }
+        self.transactions.lock().get(listed.0)?.lost_below
     }
 
     /// The current statements of the transactions that have reported one.

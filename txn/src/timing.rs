@@ -110,8 +110,8 @@ const _: () = {
 
 /// How often a gateway with locks on other nodes tells them that it is alive.
 pub const GATEWAY_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
-/// After this much silence a gateway loses its volatile locks, and its transactions stop protecting old versions from
-/// collection. If it is alive after all, it learns of the loss before it commits.
+/// After this much silence a gateway loses its volatile locks. If it is alive after all, it learns of the loss before
+/// it commits.
 pub const GATEWAY_LIVENESS_TIMEOUT: Duration = Duration::from_millis(2500);
 /// How often a session checks that its named locks are still held, and retakes those that a leader has lost.
 pub const NAMED_LOCK_CHECK_INTERVAL: Duration = Duration::from_millis(500);

@@ -236,6 +236,8 @@ impl Database {
         match tx.nested_call_detector().run_enclosed(move || call_closure(f, inside)).await {
             Ok(value) => {
                 let ended = match tx.commit().await {
+                    // The caller's own timeout has ended the wait, so it must not begin anew.
+                    Err(error) if crate::session::is_handed_over_commit(&error) => Err(error),
                     Err(error) if error.is_ambiguous() => self.resolve_ambiguous_commit(error).await,
                     ended => ended,
                 };

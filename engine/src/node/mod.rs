@@ -346,6 +346,7 @@ impl Node {
     /// setting `dead_node_timeout` changes. It matters while this node is the planner.
     pub fn replace_after(&self, silence: std::time::Duration) {
         self.inner.members.set_dead_node_timeout(silence);
+        self.inner.running.participants.set_dead_node_timeout(silence);
     }
 
     /// Gives the leadership of a range to another node, if both are able to. The locks held in the range are kept.

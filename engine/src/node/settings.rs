@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 const REPLICATION_FACTOR: u8 = 3;
-const DEAD_NODE_TIMEOUT: Duration = Duration::from_secs(300);
+const DEAD_NODE_TIMEOUT: Duration = quorate_txn::participant::DEFAULT_DEAD_NODE_TIMEOUT;
 const DAY_MS: u64 = 24 * 3_600_000;
 
 /// Settings of the whole cluster; `None` is the default.
@@ -229,6 +229,7 @@ impl NodeInner {
         }
         if new.dead_node_timeout != old.dead_node_timeout {
             self.members.set_dead_node_timeout(new.dead_node_timeout());
+            self.running.participants.set_dead_node_timeout(new.dead_node_timeout());
         }
     }
 

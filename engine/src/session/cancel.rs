@@ -35,6 +35,8 @@ struct CancelState {
     deadline: Mutex<Option<(Runtime, Instant)>>,
     /// The running statement has committed changes.
     has_committed: AtomicBool,
+    /// The running statement was stopped, and has found a range without a majority.
+    has_met_outage: AtomicBool,
     wake: Notify,
 }
 
@@ -91,6 +93,30 @@ impl CancelHandle {
     pub(super) fn reset(&self) {
         self.inner.signals.reset();
         self.inner.has_committed.store(false, Ordering::Relaxed);
+        self.inner.has_met_outage.store(false, Ordering::Relaxed);
+    }
+
+    pub(super) fn note_outage(&self) {
+        self.inner.has_met_outage.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn has_met_outage(&self) -> bool {
+        self.inner.has_met_outage.load(Ordering::Relaxed)
+    }
+
+    /// The error of a statement that is known to be stopped: by a request, or else by its timeout.
+    pub(super) fn stop_reason(&self) -> Error {
+        if self.is_requested() { self.reason() } else { query_canceled_error("statement timeout") }
+    }
+
+    /// Waits for a cancel request or for the deadline, and returns the error of the statement.
+    pub(super) async fn wait_for_stop(&self, runtime: &Runtime, deadline: Option<Instant>) -> Error {
+        let timeout = OptionFuture::from(deadline.map(|at| runtime.sleep_until(at)));
+        tokio::select! {
+            biased;
+            why = self.wait_for_cancel() => why,
+            Some(()) = timeout => query_canceled_error("statement timeout"),
+        }
     }
 
     pub(super) fn set_send_deadline(&self, deadline: Option<(Runtime, Instant)>) {
@@ -179,13 +205,7 @@ pub(crate) async fn run_with_cancel_and_timeout<T>(
     let began = left.map(|_| runtime.now());
     let deadline = began.zip(*left).map(|(began, left)| began + left);
     let mut work = pin!(Interrupt::new(runtime.clock(), cancel.signals(), deadline).watch(work));
-    let mut stopped = pin!(async {
-        tokio::select! {
-            biased;
-            why = cancel.wait_for_cancel() => why,
-            Some(()) = OptionFuture::from(deadline.map(|at| runtime.sleep_until(at))) => query_canceled_error("statement timeout"),
-        }
-    });
+    let mut stopped = pin!(cancel.wait_for_stop(runtime, deadline));
     let mut has_waited = false;
     let result = poll_fn(|task| {
         // Poll the work last: it may use up the task's cooperative budget, and a timer that is polled after that does

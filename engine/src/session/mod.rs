@@ -15,6 +15,7 @@
 //! ```text
 //!    the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
 //!                   backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
+//!                   outage.rs (the waits that a cancel request ends only without a majority)
 //!                   activity.rs (its row of pg_stat_activity, and the counting of statements)
 //!    its state      settings.rs (SET, SHOW)   listen.rs (LISTEN)   temporary.rs (its temporary schema)
 //!    replication    sender.rs (slots and streams, for a replication connection)
@@ -57,6 +58,7 @@ mod gateway;
 mod identity;
 mod listen;
 mod login;
+mod outage;
 mod result;
 mod sender;
 mod settings;
@@ -76,6 +78,7 @@ pub use copy::out::CopyRows;
 pub(crate) use cursor::CursorProgress;
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
 pub(crate) use login::ConnectionLimitInfo;
+pub(crate) use outage::is_handed_over_commit;
 pub(crate) use quorate_exec::StreamedChange;
 pub use quorate_exec::notify::Notification;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};

@@ -3,9 +3,9 @@
 //! A setting is undone with the transaction that set it. A statement that stands alone commits by itself; the
 //! statements of a pipeline or of a text share one transaction, which the first of them opens.
 
+use super::cancel::run_with_cancel_and_timeout;
 use super::statement::execution::{ExecuteMode, Execution};
 use super::statement::prepared::describe_columns;
-use super::transaction::begin::BeginPurpose;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
 use quorate_exec::settings::{
@@ -85,7 +85,11 @@ impl Session {
             };
         }
         if needs_rights(name) {
-            self.refresh_rights(BeginPurpose::Statement, self.gateway.runtime.now()).await?;
+            let cancel = self.cancel.clone();
+            let runtime = self.gateway.runtime.clone();
+            let mut left = self.time_left();
+            let refreshing = std::pin::pin!(self.refresh_rights(runtime.now()));
+            run_with_cancel_and_timeout(&cancel, &runtime, &mut left, refreshing).await?;
         }
         let rights = match self.rights_view().cloned() {
             None if needs_rights(name) => Some(self.catalog_for_statement().await?),

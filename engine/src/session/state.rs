@@ -343,6 +343,11 @@ impl Session {
         } else {
             self.job.restart(statement, now);
         }
+        self.register_job();
+    }
+
+    /// Names the session as the owner of the open transaction.
+    pub(super) fn register_job(&mut self) {
         // Registering takes a lock of the whole node.
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
             && self.job_attempt != Some(txn.attempt())

@@ -149,9 +149,10 @@ impl Session {
     async fn run_internal_ddl(&mut self, ddl: &Ddl) -> Result<(), Error> {
         self.lists = Some(self.session_lists(false));
         let mut run = self.empty_plan_run()?;
+        let watch = self.outage_watch();
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &self.gateway.client);
-        let mut change = run_ddl(&mut DdlContext { context, in_block: true }, ddl).await?;
+        let mut change = watch.run(Box::pin(run_ddl(&mut DdlContext { context, in_block: true }, ddl))).await?;
         self.adopt_catalog_change(&mut change);
         Ok(())
     }

@@ -91,7 +91,8 @@ impl ChangesArgs {
             let name = literal(name);
             format!("SELECT json_build_object('name', {name}, 'commit_id', quorate.{function}({name}{after}))::jsonb")
         };
-        let list = "SELECT to_jsonb(holds) - 'kind' FROM quorate.holds WHERE kind = 'cursor'";
+        let list = "SELECT to_jsonb(holds) - 'kind' - 'node_id' - 'pid' - 'user_name' - 'database' \
+                    FROM quorate.holds WHERE kind = 'cursor'";
         (self.create_cursor.as_ref().map(|name| call("create_cursor", name)))
             .or_else(|| self.advance_cursor.as_ref().map(|name| call("advance_cursor", name)))
             .or_else(|| self.drop_cursor.as_ref().map(|name| format!("SELECT quorate.drop_cursor({})", literal(name))))

@@ -1,14 +1,23 @@
 //! Tracks gateways: whether they are alive, which of their attempts hold locks or write intents, how far back they
 //! read.
+//!
+//! A silent gateway loses its locks after [`GATEWAY_LIVENESS_TIMEOUT`], since other transactions wait for them. Old
+//! versions delay no transaction, so its oldest one keeps them for longer: until the gateway announces the end, another
+//! process of its node is heard, the node counts as dead, or a disk runs short.
 
 use crate::timing::GATEWAY_LIVENESS_TIMEOUT;
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_storage::NodeId;
+use quorate_storage::mutation::planted;
+use quorate_storage::{ClusterVersion, Feature, NodeId};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
+use std::time::Duration;
+
+/// The default of the setting `dead_node_timeout`.
+pub const DEFAULT_DEAD_NODE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// A gateway's heartbeat.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -32,6 +41,9 @@ pub struct GatewayTracker {
     /// here.
     own: OnceLock<u64>,
     runtime: Runtime,
+    version: ClusterVersion,
+    /// How long the oldest transaction of a silent gateway keeps history. Held for a copy.
+    dead_node_timeout: Mutex<Duration>,
     /// By gateway and incarnation. Held for one lookup.
     heard: Mutex<BTreeMap<(u64, u64), GatewayContact>>,
 }
@@ -58,8 +70,13 @@ impl GatewayContact {
 }
 
 impl GatewayTracker {
-    pub(super) fn new(node: NodeId, runtime: Runtime) -> GatewayTracker {
-        GatewayTracker { node, own: OnceLock::new(), runtime, heard: Mutex::default() }
+    pub(super) fn new(node: NodeId, runtime: Runtime, version: ClusterVersion) -> GatewayTracker {
+        let dead_node_timeout = Mutex::new(DEFAULT_DEAD_NODE_TIMEOUT);
+        GatewayTracker { node, own: OnceLock::new(), runtime, version, dead_node_timeout, heard: Mutex::default() }
+    }
+
+    pub(super) fn set_dead_node_timeout(&self, timeout: Duration) {
+        *self.dead_node_timeout.lock() = timeout;
     }
 
     /// Records the incarnation of this node's gateway when it starts.
@@ -92,13 +109,32 @@ impl GatewayTracker {
         // Heartbeats may arrive out of order.
         if alive.locking >= heard.floor {
             (heard.floor, heard.active) = (alive.locking, alive.active);
+            heard.oldest = alive.oldest;
         }
-        heard.oldest = alive.oldest;
         heard.last = now;
     }
 
-    /// The ID at which the oldest transaction of all live gateways reads, according to their heartbeats.
+    /// The ID at which the oldest transaction that keeps history reads, according to the heartbeats.
     pub(super) fn oldest_read_id(&self) -> Option<TxnId> {
+        self.heard.lock().values().filter_map(|heard| heard.oldest).min()
+    }
+
+    /// The gateways that are silent and still keep history, each with the ID at which its oldest transaction reads.
+    pub(super) fn silent_readers(&self) -> Vec<(NodeId, TxnId)> {
+        let heard = self.heard.lock();
+        let silent = heard.iter().filter(|(_, heard)| !self.is_recent(heard.last));
+        silent.filter_map(|((gateway, _), heard)| Some((NodeId(*gateway), heard.oldest?))).collect()
+    }
+
+    /// Stops keeping the history below `floor` for silent gateways, which cannot give it up themselves.
+    pub(super) fn give_up_silent_reads_below(&self, floor: TxnId) {
+        for heard in self.heard.lock().values_mut().filter(|heard| !self.is_recent(heard.last)) {
+            heard.oldest = heard.oldest.map(|oldest| oldest.max(floor));
+        }
+    }
+
+    /// Like [`GatewayTracker::oldest_read_id`], of the gateways that may still have locks.
+    pub(super) fn oldest_live_read_id(&self) -> Option<TxnId> {
         let heard = self.heard.lock();
         heard.values().filter(|heard| self.is_recent(heard.last)).filter_map(|heard| heard.oldest).min()
     }
@@ -139,10 +175,28 @@ impl GatewayTracker {
         heard.is_some_and(|heard| self.is_recent(heard.last) && heard.active.contains(&attempt.counter))
     }
 
+    /// Expires the oldest reads of silent gateways, and forgets the gateways of which nothing is left.
     pub(super) fn forget_old(&self) {
         let now = self.runtime.now();
-        let recent = |last| now.saturating_duration_since(last) < 2 * GATEWAY_LIVENESS_TIMEOUT;
-        self.heard.lock().retain(|_, heard| recent(heard.last));
+        // The gateways of earlier releases announce the end of a transaction only by their silence.
+        let outlasts_silence = self.version.has(Feature::Outages) && !planted("silent-reads-forgotten");
+        let read_timeout = if outlasts_silence { *self.dead_node_timeout.lock() } else { Duration::ZERO };
+
+        let mut all = self.heard.lock();
+        let mut last_by_node = BTreeMap::new();
+        for ((gateway, _), heard) in all.iter() {
+            let last = last_by_node.entry(*gateway).or_insert(heard.last);
+            *last = heard.last.max(*last);
+        }
+
+        all.retain(|(gateway, _), heard| {
+            let silence = now.saturating_duration_since(heard.last);
+            let has_restarted = last_by_node.get(gateway).is_some_and(|last| *last > heard.last);
+            if silence >= GATEWAY_LIVENESS_TIMEOUT && (has_restarted || silence >= read_timeout) {
+                heard.oldest = None;
+            }
+            heard.oldest.is_some() || silence < 2 * GATEWAY_LIVENESS_TIMEOUT
+        });
     }
 }
 
@@ -152,7 +206,7 @@ mod tests {
 
     #[test]
     fn an_attempt_that_is_over_holds_nothing_while_older_ones_go_on() {
-        let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1));
+        let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1), ClusterVersion::default());
         let attempt = |counter| Attempt { gateway: 2, incarnation: 7, counter, birth: TxnId(1) };
         let told = |locking, active: &[u64]| {
             let active = active.to_vec();
@@ -176,7 +230,7 @@ mod tests {
 
     #[test]
     fn a_former_process_of_this_node_is_not_alive() {
-        let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1));
+        let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1), ClusterVersion::default());
         gateways.set_own_incarnation(7);
         let attempt = |incarnation| Attempt { gateway: 1, incarnation, counter: 1, birth: TxnId(1) };
         assert!(gateways.is_alive(attempt(7)) && !gateways.is_alive(attempt(6)));

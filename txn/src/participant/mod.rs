@@ -78,7 +78,7 @@ mod wait;
 pub(crate) use boundaries::absorb::MergeRpcClient;
 pub use boundaries::seal::{MergeConditions, MergeOutcome};
 pub(crate) use commits::atomic::{AtomicOutcome, commit_atomically};
-pub use gateways::{GatewayHeartbeat, GatewayTracker};
+pub use gateways::{DEFAULT_DEAD_NODE_TIMEOUT, GatewayHeartbeat, GatewayTracker};
 pub(crate) use locks::lock_request::LockRequest;
 pub(crate) use reads::follower::HeldClosedTimestamp;
 pub(crate) use reads::reduce::LONG_WORK_THRESHOLD;

@@ -41,7 +41,7 @@ pub struct Participants {
 impl Participants {
     /// An empty registry.
     pub fn new(node: NodeId, engine: Arc<dyn Engine>, store: StoreHandle, runtime: Runtime) -> Participants {
-        let gateways = Arc::new(GatewayTracker::new(node, runtime.clone()));
+        let gateways = Arc::new(GatewayTracker::new(node, runtime.clone(), store.version().clone()));
         let seams = Arc::new(ParticipantDependencies::default());
         let batcher = Arc::new(ProposalBatcher::new(store.clone()));
         let parts = ParticipantComponents { node, engine, store, runtime, gateways, batcher, seams };
@@ -220,8 +220,22 @@ impl Participants {
     }
 
     /// The ID at which the oldest transaction of all gateways reads, according to their heartbeats.
-    pub(crate) fn oldest_transaction(&self) -> Option<TxnId> {
+    pub fn oldest_transaction(&self) -> Option<TxnId> {
         self.parts.gateways.oldest_read_id()
+    }
+
+    /// The gateways that are silent and still keep history, each with the ID at which its oldest transaction reads.
+    pub fn silent_readers(&self) -> Vec<(NodeId, TxnId)> {
+        self.parts.gateways.silent_readers()
+    }
+
+    /// Sets how long the oldest transaction of a silent gateway keeps history.
+    pub fn set_dead_node_timeout(&self, timeout: Duration) {
+        self.parts.gateways.set_dead_node_timeout(timeout);
+    }
+
+    pub(crate) fn give_up_silent_reads_below(&self, floor: TxnId) {
+        self.parts.gateways.give_up_silent_reads_below(floor);
     }
 
     /// The first key of `span` of which this node's engine holds a version, whether or not the node leads its range.

@@ -18,7 +18,7 @@ use quorate_net::{Backoff, Message, NetError, PeerId, Runtime, Transport, codec}
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{ClusterVersion, NodeId, RangeDescriptor, RangeId, ReplicaRole, Role, Span, StoreHandle};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -278,7 +278,14 @@ impl Router {
                 match self.choose_target_node(route, tries.count) {
                     Some(node) => {
                         tries.calls += 1;
-                        self.call(node, &request()).await
+                        match self.call(node, &request()).await {
+                            Err(NetError::Deadline) if self.is_gone(node, route.descriptor.id).await => {
+                                // Silence must count as time without a leader, or the request would wait for ever.
+                                tries.in_doubt = true;
+                                Err(NetError::Unreachable { peer: PeerId(node.0) })
+                            }
+                            reply => reply,
+                        }
                     }
                     None => Ok(Reply::NotReady),
                 }
@@ -435,7 +442,7 @@ impl Router {
     }
 
     /// Whether this node's replica knows another leader than `node`.
-    fn is_led_elsewhere(&self, range: RangeId, node: NodeId) -> bool {
+    pub(super) fn is_led_elsewhere(&self, range: RangeId, node: NodeId) -> bool {
         match self.peers.store.view(range).map(|view| view.role) {
             Some(Role::Leader) => true,
             Some(Role::Follower(Some(leader))) => leader != node,
@@ -443,23 +450,29 @@ impl Router {
         }
     }
 
-    /// Sends this gateway's heartbeat to this node and to all connected ones.
-    pub async fn broadcast_heartbeat(&self, alive: GatewayHeartbeat) {
+    /// Sends this gateway's heartbeat to this node and to all connected ones, except those in `skipped`. Returns the
+    /// nodes that have received it.
+    pub async fn broadcast_heartbeat(&self, alive: GatewayHeartbeat, skipped: &BTreeSet<NodeId>) -> Vec<NodeId> {
         let alive = if planted("late-locks") { GatewayHeartbeat { locking: 0, ..alive } } else { alive };
-        self.participants.record_heartbeat(alive.clone());
-        let Some(transport) = &self.peers.transport else { return };
-        let payload = Bytes::from(codec::encode(&alive));
-        let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
-        let calls = connected.map(|(peer, _)| {
-            transport.call(
-                peer,
-                Message { kind: kind::MSG_GATEWAY_HEARTBEAT, payload: payload.clone() },
-                HEARTBEAT_TIMEOUT,
-            )
-        });
-        for lost in join_all(calls).await.into_iter().filter_map(Result::err) {
-            tracing::trace!(%lost, "a node does not know that this gateway lives");
+        let mut told = Vec::new();
+        if !skipped.contains(&self.node) {
+            self.participants.record_heartbeat(alive.clone());
+            told.push(self.node);
         }
+        let Some(transport) = &self.peers.transport else { return told };
+        let payload = Bytes::from(codec::encode(&alive));
+        let is_due = |(peer, connected): &(PeerId, bool)| *connected && !skipped.contains(&NodeId(peer.0));
+        let calls = transport.reachable().into_iter().filter(is_due).map(|(peer, _)| {
+            let message = Message { kind: kind::MSG_GATEWAY_HEARTBEAT, payload: payload.clone() };
+            async move { transport.call(peer, message, HEARTBEAT_TIMEOUT).await.map(|_| NodeId(peer.0)) }
+        });
+        for answer in join_all(calls).await {
+            match answer {
+                Ok(node) => told.push(node),
+                Err(lost) => tracing::trace!(%lost, "a node does not know that this gateway lives"),
+            }
+        }
+        told
     }
 
     /// Sends a call of `kind` without payload to the other connected nodes, and returns their answers.

@@ -192,7 +192,7 @@ impl Client {
     pub async fn run(&self) {
         // The attempts below this counter had begun by the previous round.
         let mut earlier = 0;
-        // The nodes that know that this gateway keeps no history. At first none does: they may remember a former process.
+        // The nodes that know that this gateway keeps no history. At first, all may remember a former process.
         let mut cleared = BTreeSet::new();
         loop {
             self.router().runtime().sleep(GATEWAY_HEARTBEAT_INTERVAL).await;

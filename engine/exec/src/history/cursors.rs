@@ -1,4 +1,4 @@
-//! Named cursors, `quorate.holds`, and the wait of a feed for its next changes.
+//! Named cursors, and the wait of a feed for its next changes.
 //!
 //! A cursor is a hold and nothing else: the ID up to which its reader has handled the changes. It is changed in the caller's
 //! transaction, so a reader that writes its results to the same database handles each change exactly once.
@@ -6,15 +6,11 @@
 use super::rows::visible_tables;
 use super::timeline::table_and_ancestors;
 use super::{descriptors_span, history_read_error, id_value, require_changes_feature};
-use crate::Row;
-use crate::clock::wall_to_pg;
-use crate::cluster::ClusterTableColumns;
 use crate::cluster::call::HistoryCall;
 use crate::eval::Context;
 use futures::future::BoxFuture;
 use quorate_planner::catalog::Table;
 use quorate_storage::Span;
-use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_txn::TxnId;
 use quorate_txn::history::holds;
 use quorate_types::Value;
@@ -140,32 +136,4 @@ async fn wait_for_changes(
         }
         facts.runtime.sleep(left.min(IDLE_PAUSE)).await;
     }
-}
-
-/// The rows of `quorate.holds`.
-pub async fn hold_rows(context: &mut Context<'_>) -> Result<Vec<Row>> {
-    let holds = holds::list(context.txn).await?;
-    if holds.is_empty() {
-        return Ok(Vec::new());
-    }
-    let (client, cluster) = (context.client, context.env.facts.cluster.clone());
-    let spans = [descriptors_span(), Span::new([USER_PREFIX], [END_PREFIX])];
-    let blocker = match client.frontier(&spans, context.txn.read_id()).await?.prepared {
-        Some(attempt) => cluster.prepared().await?.into_iter().find(|txn| txn.attempt == attempt).map(|txn| txn.gid),
-        None => None,
-    };
-    let (layout, mut rows) = (ClusterTableColumns::of("holds"), Vec::new());
-    for hold in holds {
-        let marks = client.time_marks(TxnId(hold.id.0.saturating_sub(1)), hold.id, Duration::ZERO).await?;
-        let (kind, name) = hold.name.split_once(':').unwrap_or(("", hold.name.as_str()));
-        rows.push(layout.row([
-            ("kind", kind.into()),
-            ("name", name.into()),
-            ("commit_id", id_value(hold.id)),
-            ("time", marks.time_of(hold.id).map(|time| Value::Timestamptz(wall_to_pg(time))).into()),
-            ("state", if hold.lost { "lost" } else { "active" }.into()),
-            ("blocked_by", blocker.clone().into()),
-        ]));
-    }
-    Ok(rows)
 }

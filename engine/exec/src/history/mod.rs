@@ -7,7 +7,7 @@
 //! | `timeline.rs` | the tables as they were at each ID of an interval |
 //! | `stored.rs` | the changed rows of an interval as they are stored |
 //! | `rows.rs`, `transitions.rs`, `json.rs` | `quorate.changes` |
-//! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
+//! | `cursors.rs` | named cursors, waiting for changes |
 //! | `slots.rs`, `slot_calls.rs` | replication slots; their functions and their view |
 //!
 //! Invariant: applying the changes of `(a, b]` to the tables as of `a` gives the tables as of `b`.
@@ -22,7 +22,6 @@ mod stored;
 pub(crate) mod timeline;
 mod transitions;
 
-pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;
 pub(crate) use slot_calls::slot_rows;
 pub use timeline::catalog_with_dropped_objects;

@@ -4,6 +4,7 @@
 //!   session ──► activity.rs     its state and counters, under a mutex that only readers contend for
 //!           ──► statements.rs   counters by role, database and shape, shared by the node's sessions
 //!           ──► progress.rs     how far its index build, COPY or ANALYZE has come
+//!           ──► readers.rs      the history that its transaction keeps
 //!           ──► slots.rs        the replication slots that it uses
 //!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
 //!
@@ -17,6 +18,7 @@
 mod activity;
 mod history;
 mod progress;
+mod readers;
 mod slots;
 mod statements;
 
@@ -27,6 +29,7 @@ pub use history::{
     CommitSample, CommitStep, HeatBucket, METRIC_COLUMNS, MetricSample, MonitorEvent, MonitorHistory, SlowStatement,
 };
 pub use progress::{CommandProgress, ProgressCommand, ProgressPhase, ProgressTracker};
+pub use readers::{HoldOwner, TransactionHold};
 pub use slots::{ActiveSlotStatus, SlotLockGuard, StreamProgress};
 pub use statements::{FinishedStatement, StatementCounters, StatementStats, StatementStatsRow, StatementStatsTable};
 
@@ -34,7 +37,7 @@ use activity::SessionList;
 use bincode::{Decode, Encode};
 use quorate_net::Runtime;
 use quorate_storage::{Span, codec};
-use quorate_txn::Client;
+use quorate_txn::{Client, TxnId};
 use quorate_types::Value;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -93,6 +96,8 @@ pub enum MonitorRequest {
     Work,
     /// A list of [`CommandProgress`]. Requires `Feature::Progress`.
     Progress,
+    /// A list of [`TransactionHold`], for the transactions that began below this ID. Requires `Feature::Outages`.
+    Transactions(TxnId),
 }
 
 /// The work of a node since its start. Pairs count what it has sent, and what it has received.
@@ -175,6 +180,7 @@ impl Monitor {
                 codec::encode(&contention)
             }
             MonitorRequest::Progress => codec::encode(&self.sessions.progress()),
+            MonitorRequest::Transactions(floor) => codec::encode(&self.transaction_holds(client, *floor)),
             MonitorRequest::Slots => codec::encode(&self.slots.list()),
             MonitorRequest::Delayed => codec::encode(&client.admission().delayed_sessions()),
             MonitorRequest::Shapes => codec::encode(&self.shapes.list()),

@@ -7,13 +7,14 @@ pub(crate) mod waits;
 use crate::broadcast::Broadcast;
 use crate::cluster::call::{MonitorCall, TableCounter};
 use crate::eval::{Context, Env};
-use crate::monitor::{DatabaseCounters, MonitorReplies, MonitorRequest, SessionStatus, TableCounts};
+use crate::monitor::{DatabaseCounters, MonitorReplies, MonitorRequest, SessionStatus, TableCounts, TransactionHold};
 use crate::notice::Notice;
 use bincode::Decode;
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{Relation, RoleId};
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
-use quorate_storage::{Span, codec};
+use quorate_storage::{Feature, Span, codec};
+use quorate_txn::TxnId;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::collections::BTreeMap;
@@ -172,6 +173,17 @@ pub(crate) async fn query_all_nodes<T: Decode<()>>(env: &mut Env, question: Moni
 pub(crate) async fn collect_node_lists<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
     let lists = query_all_nodes::<Vec<T>>(env, question).await;
     lists.into_iter().flat_map(|(node, list)| list.into_iter().map(move |entry| (node, entry))).collect()
+}
+
+/// The open transactions that began below `floor`, each with its node. Until all nodes can be asked, only this one is.
+pub(crate) async fn transaction_holds(env: &mut Env, floor: TxnId) -> Vec<(u64, TransactionHold)> {
+    let client = &env.facts.state.client;
+    if client.version().has(Feature::Outages) {
+        return collect_node_lists(env, MonitorRequest::Transactions(floor)).await;
+    }
+    let cluster = &env.facts.cluster;
+    let own = cluster.monitor().map(|monitor| monitor.transaction_holds(client, floor)).unwrap_or_default();
+    own.into_iter().map(|hold| (cluster.node_id(), hold)).collect()
 }
 
 /// The counters of all nodes, added up by database.

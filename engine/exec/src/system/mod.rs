@@ -16,6 +16,7 @@
 //!   collations.rs   pg_collation                                  publications.rs   pg_publication, ...
 //!   statistics_objects.rs   pg_statistic_ext                      jobs.rs      quorate.jobs
 //!   cluster_tables.rs   quorate.nodes, quorate.ranges, ...        functions.rs the functions that show the catalog
+//!   holds.rs        quorate.holds
 //!   subscriptions.rs   pg_subscription, pg_stat_subscription, quorate.subscriptions, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
@@ -31,6 +32,7 @@ mod depend;
 mod describe;
 mod extensions;
 pub(crate) mod functions;
+mod holds;
 mod indexes;
 mod information;
 mod jobs;
@@ -84,6 +86,11 @@ pub struct SystemRows<'a> {
     rows: Vec<Row>,
 }
 
+/// The low 32 bits of an ID as an `xid`, of which PostgreSQL reserves the first three.
+fn xid_value(id: u64) -> Value {
+    oid((id as u32).max(3))
+}
+
 /// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
 pub async fn rows(asked: &SystemTableQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     statistics::load(asked, context).await?;
@@ -102,7 +109,7 @@ pub async fn rows(asked: &SystemTableQuery<'_>, context: &mut Context<'_>) -> Re
     } else if table.schema == system::QUORATE_SCHEMA_ID && table.name == "backup_stores" {
         Box::pin(crate::backup::records::store_rows(context.client)).await?
     } else if table.schema == system::QUORATE_SCHEMA_ID && table.name == "holds" {
-        Box::pin(crate::history::hold_rows(context)).await?
+        Box::pin(holds::rows(asked, context)).await?
     } else if table.schema == system::QUORATE_SCHEMA_ID {
         Box::pin(cluster_tables::rows(table.name, context.env)).await?
     } else if table.name == "pg_replication_slots" {
@@ -225,7 +232,7 @@ impl<'a> SystemRows<'a> {
 
     /// `datfrozenxid` and `relfrozenxid`. Rows never need freezing, so this is the present, and its age is 0.
     fn frozen_xid(&self) -> Value {
-        oid((self.read_id as u32).max(3))
+        xid_value(self.read_id)
     }
 
     /// Name of the table.

@@ -74,7 +74,9 @@ impl NodeInner {
 
     async fn read_stored_metrics(&self) -> crate::Result<StoredMetrics> {
         let (client, mut stored) = (&self.running.client, StoredMetrics::default());
-        for backup in records::newest_backups(client).await? {
+        // Side by side, since a distant node has time for few round trips.
+        let (backups, transactions) = futures::join!(records::newest_backups(client), client.old_transaction_holds());
+        for backup in backups? {
             let time = stored.backups.entry(backup.store).or_default();
             *time = backup.time.max(*time);
         }
@@ -84,7 +86,7 @@ impl NodeInner {
             subscription::SubscriptionStatus::read_all(&mut txn, self.runtime.wall_clock_micros()).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
-        all.extend(client.old_transaction_holds().await?);
+        all.extend(transactions?);
         all.indirect_sort_by_key(|hold| hold.id);
         for hold in all.iter().filter(|hold| !hold.lost) {
             let kind = hold.name.split(':').next().unwrap_or_default();

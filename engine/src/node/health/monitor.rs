@@ -49,6 +49,7 @@ impl NodeInner {
             MonitorRequest::Memory => Feature::MemoryUse,
             MonitorRequest::Work => Feature::LoadReports,
             MonitorRequest::Progress => Feature::Progress,
+            MonitorRequest::Transactions(_) => Feature::Outages,
             MonitorRequest::Slots => Feature::Replication,
             _ => Feature::Monitoring,
         };

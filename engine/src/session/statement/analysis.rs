@@ -68,8 +68,8 @@ impl Session {
         let has_it = |view: &CatalogView| view.database_named(DEFAULT_TEMPLATE).is_some();
         // The open transaction may have created a database of that name.
         let is_own = self.has_catalog_overlay() && self.catalog_view().is_ok_and(has_it);
-        if !is_own && !has_it(&*self.current_catalog().await?) {
-            store::create_default_template(&self.gateway.client).await?;
+        if !is_own && !has_it(&*self.catalog_for_statement().await?) {
+            self.outage_watch().run(Box::pin(store::create_default_template(&self.gateway.client))).await?;
         }
         Ok(())
     }

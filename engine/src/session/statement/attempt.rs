@@ -73,7 +73,7 @@ impl Session {
             if matches!(attempted, Err(FailedAttempt { again: true, .. })) {
                 self.state.keeper.undo_statement();
             }
-            self.state.keeper.release_unneeded_locks().await;
+            self.release_unneeded_locks().await;
             match attempted {
                 // A procedure has already committed part of its work.
                 _ if is_call && self.state.must_resume_call(attempted.is_ok()) => {
@@ -202,7 +202,7 @@ impl Session {
         else {
             return Ok(());
         };
-        // A wait for the catalog that was stopped leaves the transaction to its savepoints.
+        // A wait that was stopped leaves the transaction to its savepoints.
         let mark = self.write_mark().filter(|_| error.is(SqlState::QUERY_CANCELED));
         Err(Box::pin(self.handle_failed_attempt(mark, error, attempt.is_first)).await)
     }
@@ -234,10 +234,12 @@ impl Session {
         // A cancelled statement must return without further waits.
         let cancelled = error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::ADMIN_SHUTDOWN);
         let mut other = if cancelled { None } else { self.confirm().await.err() };
+        let watch = self.outage_watch();
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
+            && txn.is_postponing()
             && !(cancelled || other.is_some() || error.is_retryable())
         {
-            other = txn.acquire_postponed_locks().await.err().map(Error::from);
+            other = watch.run(Box::pin(txn.acquire_postponed_locks())).await.err();
         }
         with_retry_hint(self.gateway.client_facing_error(other.unwrap_or(error)), self.is_already_read_committed())
     }
@@ -245,18 +247,19 @@ impl Session {
     /// Decides whether an attempt that failed is made again, and brings the transaction into the state for it.
     async fn handle_failed_attempt(&mut self, mark: Option<WriteMark>, error: Error, first: bool) -> FailedAttempt {
         let error = self.client_facing_error(error).await;
+        let watch = self.outage_watch();
         if wants_restart(&error)
             && let (Some(block), Some(mark)) = (&mut self.block, mark)
             && let Some(txn) = &mut block.txn
         {
             txn.rollback_to(mark);
-            match txn.repeat_statement().await {
+            let repeated = watch.run(txn.repeat_statement()).await;
+            match repeated {
                 Ok(()) => {
                     self.restore_attempt_settings();
                     return FailedAttempt { error, again: true };
                 }
-                Err(again) => {
-                    let error = Error::from(again);
+                Err(error) => {
                     self.handle_statement_failure(None, &error).await;
                     return FailedAttempt { error, again: false };
                 }

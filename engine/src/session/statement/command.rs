@@ -285,7 +285,7 @@ impl Session {
                 self.state.channels.unlisten_all();
                 self.cursors.clear();
                 self.state.keeper.release_session_claims();
-                self.state.keeper.release_unneeded_locks().await;
+                self.release_unneeded_locks().await;
                 let settings = Arc::make_mut(&mut self.settings);
                 settings.reset("session_authorization", false)?;
                 settings.reset("role", false)?;

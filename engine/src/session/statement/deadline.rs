@@ -10,8 +10,9 @@
 //! Invariant: a statement whose changes are committed is not stopped while its rows are sent.
 
 use crate::error::{Error, SqlState};
-use crate::session::cancel::{CancelHandle, run_with_cancel_and_timeout, with_cancel_reason};
-use crate::session::{Gateway, Session};
+use crate::session::Session;
+use crate::session::cancel::{run_with_cancel_and_timeout, with_cancel_reason};
+use futures::TryFutureExt as _;
 use quorate_net::runtime::{Instant, Runtime};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{self, Statement};
@@ -27,32 +28,33 @@ pub(in crate::session) struct Deadline {
 }
 
 impl Deadline {
-    fn remaining_time(&self, runtime: &Runtime) -> Option<Duration> {
-        Some(self.at?.saturating_duration_since(runtime.now()))
+    pub(in crate::session) fn at(&self) -> Option<Instant> {
+        self.at
     }
 
-    /// Waits for a read of the catalog, unless the statement is cancelled or takes too long.
-    pub(in crate::session) async fn await_catalog(
-        &self,
-        cancel: &CancelHandle,
-        gateway: &Arc<Gateway>,
-        read: impl Future<Output = Result<Arc<CatalogView>, Error>>,
-    ) -> Result<Arc<CatalogView>, Error> {
-        let runtime = &gateway.runtime;
-        let view =
-            run_with_cancel_and_timeout(cancel, runtime, &mut self.remaining_time(runtime), std::pin::pin!(read)).await;
-        if view.as_ref().is_err_and(|error| error.is(SqlState::QUERY_CANCELED)) {
-            gateway.read_catalog_in_background();
-        }
-        view
+    fn remaining_time(&self, runtime: &Runtime) -> Option<Duration> {
+        Some(self.at?.saturating_duration_since(runtime.now()))
     }
 }
 
 impl Session {
     /// The current catalog, unless the statement is cancelled or takes too long.
     #[crate::boxed]
-    pub(in crate::session) async fn catalog_for_statement(&self) -> Result<Arc<CatalogView>, Error> {
-        self.deadline.await_catalog(&self.cancel, &self.gateway, self.current_catalog()).await
+    pub(crate) async fn catalog_for_statement(&self) -> Result<Arc<CatalogView>, Error> {
+        let view = self.run_stoppable(self.current_catalog()).await;
+        if view.as_ref().is_err_and(|error| error.is(SqlState::QUERY_CANCELED)) {
+            self.gateway.read_catalog_in_background();
+        }
+        view
+    }
+
+    /// Awaits work of the statement that may be dropped, unless it is cancelled or takes too long.
+    pub(in crate::session) async fn run_stoppable<T, E: Into<Error>>(
+        &self,
+        work: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, Error> {
+        let work = std::pin::pin!(work.map_err(Into::into));
+        run_with_cancel_and_timeout(&self.cancel, &self.gateway.runtime, &mut self.time_left(), work).await
     }
 
     /// Begins a statement, and clears any older cancel request.

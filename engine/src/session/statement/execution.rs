@@ -440,7 +440,7 @@ impl Session {
                 if execution.mode == ExecuteMode::Autocommit {
                     return self.commit_block().await;
                 }
-                self.state.keeper.release_unneeded_locks().await;
+                self.release_unneeded_locks().await;
                 Ok(())
             }
             Err(error) => {

@@ -23,9 +23,10 @@ use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
 use quorate_storage::Span;
-use quorate_txn::admission::{AdmissionTicket, WaitReason, with_wait_reason};
+use quorate_txn::admission::AdmissionTicket;
 use quorate_txn::{Isolation, Transaction, TxnAge, WriteMark};
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
 
 /// An open transaction.
@@ -197,8 +198,9 @@ impl Session {
     /// Confirms that the rows which the open transaction has read are committed.
     #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<(), Error> {
+        let watch = self.outage_watch();
         match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            Some(txn) => Ok(txn.confirm_speculation().await?),
+            Some(txn) => watch.run(pin!(txn.confirm_speculation())).await,
             None => Ok(()),
         }
     }
@@ -228,13 +230,13 @@ impl Session {
             // The client learns something about the reads, so the transaction can no longer be restarted silently.
             block.statements += 1;
             block.has_write_conflict |= is_write_conflict(error);
-            return self.state.keeper.release_unneeded_locks().await;
+            return self.release_unneeded_locks().await;
         }
         self.abort_attempt().await;
         if self.block.as_ref().is_some_and(|block| !block.explicit) {
             self.end_block(false);
         }
-        self.state.keeper.release_unneeded_locks().await;
+        self.release_unneeded_locks().await;
     }
 
     pub(super) fn end_block(&mut self, committed: bool) {
@@ -265,7 +267,7 @@ impl Session {
     pub(crate) async fn commit_block(&mut self) -> Result<(), Error> {
         let has_read_committed = self.is_already_read_committed();
         let committed = self.commit_keeping_session_locks().await;
-        self.state.keeper.release_unneeded_locks().await;
+        self.release_unneeded_locks().await;
         committed.map_err(|error| with_retry_hint(error, has_read_committed))
     }
 
@@ -306,69 +308,33 @@ impl Session {
         if let Some(schema) = self.path.temporary {
             self.run_on_commit_actions(schema).await?;
         }
+        let watch = self.outage_watch();
         if let Some(TransactionBlock { txn: Some(txn), alone, .. }) = &mut self.block
             && txn.is_changing_catalog()
             && txn.has_writes()
             && !(*alone && may_skip_stamp_lock(&self.gateway.client, txn))
-            && let Err(error) = Box::pin(acquire_stamp_lock(txn)).await
+            && let Err(error) = watch.run(Box::pin(acquire_stamp_lock(txn))).await
         {
             self.roll_back_if_open().await;
             return Err(error);
         }
         let is_involved = self.state.channels.is_used_in_txn();
         let read_id = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::read_id);
-        if is_involved && let Err(error) = Box::pin(self.state.channels.before_commit(read_id)).await {
+        if is_involved && let Err(error) = watch.run(Box::pin(self.state.channels.before_commit(read_id))).await {
             self.roll_back_if_open().await;
             return Err(error);
         }
-        let protocol = self.settings.derived().commit_protocol;
-        let Some(block) = &mut self.block else { return Ok(()) };
+        let Some(block) = &self.block else { return Ok(()) };
         let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
-        // Borrowed as in `abort_attempt`: this future is part of every statement's.
-        let result = match &mut block.txn.take() {
-            Some(txn) => {
-                block.start = Some(txn.start_id());
-                txn.set_commit_protocol(protocol);
-                let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
-                let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
-                let committed = with_wait_reason(txn.commit(), || WaitReason::Idle).await;
-                match committed {
-                    Ok(committed) => {
-                        if let Some(changed_at) = committed.commit_id.filter(|_| txn.is_changing_catalog()) {
-                            block.announce_catalog_change(&self.gateway.client, &view, changed_at).await;
-                        }
-                        if block.changes_subscriptions {
-                            Box::pin(quorate_exec::Broadcast::Subscriptions.send_to_all_nodes(&self.gateway.client))
-                                .await;
-                        }
-                        committed.commit_id.into_iter().for_each(|id| self.state.record_commit(id));
-                        if let Some(id) = committed.commit_id.filter(|_| is_involved) {
-                            Box::pin(self.state.channels.after_commit(id)).await;
-                        }
-                        self.last_commit = Some(LastCommit { committed, read_id, view });
-                        Ok(())
-                    }
-                    Err(error) => {
-                        let error = self.gateway.client_facing_error(error.into());
-                        if error.is_ambiguous() {
-                            self.state.keeper.require_fresh_read();
-                        }
-                        Err(match error.is_ambiguous().then(|| txn.token()).flatten() {
-                            Some(token) => error.with_txn_token(token.to_string()),
-                            None => error,
-                        })
-                    }
-                }
-            }
-            None => Ok(()),
-        };
-        let changed = block.overlay && result.is_ok();
+        let changes_catalog = block.overlay;
+        let result = self.commit_transaction(&watch, is_involved).await;
+        let changed = changes_catalog && result.is_ok();
         if has_writes && result.is_ok() {
             self.cancel.set_committed(true);
             self.note_commit();
         }
         self.end_block(result.is_ok());
-        if changed && let Err(error) = Box::pin(self.reread_catalog()).await {
+        if changed && let Err(error) = watch.run(Box::pin(self.reread_catalog())).await {
             tracing::debug!(%error, "what was prepared for the old catalog will be tried once more");
         }
         result
@@ -380,7 +346,7 @@ impl Session {
         if self.block.is_some() {
             self.end_block(false);
         }
-        self.state.keeper.release_unneeded_locks().await;
+        self.release_unneeded_locks().await;
     }
 
     /// Counts the caller's own error (an unreadable parameter, an unknown portal) as that of a statement: an open block

@@ -56,12 +56,13 @@ impl Session {
         loop {
             self.ensure_transaction().await?;
             let mut env = self.env(Vec::new())?;
+            let watch = self.outage_watch();
             let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
             let txn = txn.ok_or_else(|| Error::internal("no transaction is open"))?;
             let (mark, mut no_limit) = (txn.mark(), None);
             let result = {
                 let work = std::pin::pin!(DeferredWork::verify(txn, &mut env, constraints));
-                run_with_cancel_and_timeout(&cancel, &runtime, &mut no_limit, work).await
+                watch.run(std::pin::pin!(run_with_cancel_and_timeout(&cancel, &runtime, &mut no_limit, work))).await
             };
             match result {
                 Ok(()) => {

@@ -13,6 +13,7 @@
 //! | `direct.rs` | the open transaction, for the statements and jobs of subscriptions |
 //! | `rights.rs` | applies the rights of the newest catalog |
 //! | `newer_catalog.rs` | finds objects that are newer than the snapshot |
+//! | `commit.rs` | awaits the commit, or leaves it to a task during an outage |
 //! | `announce.rs` | tells other nodes of a changed catalog |
 //! | `retry_hint.rs` | the hint of 40001 |
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
@@ -22,6 +23,7 @@ mod admit;
 mod announce;
 pub(super) mod begin;
 pub(super) mod block;
+mod commit;
 pub(super) mod commit_trace;
 mod constraints;
 mod direct;

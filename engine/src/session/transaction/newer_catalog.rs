@@ -47,7 +47,8 @@ impl Session {
         let Some(known) = txn.filter(|txn| !txn.is_deferred()).map(Transaction::catalog_id) else {
             return Ok(CatalogAdvanceOutcome::Absent);
         };
-        let now = self.gateway.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
+        let options = TxnOptions { read_only: true, ..TxnOptions::default() };
+        let now = self.run_stoppable(self.gateway.client.begin(options)).await?;
         if now.catalog_id() <= known {
             return Ok(CatalogAdvanceOutcome::Absent);
         }

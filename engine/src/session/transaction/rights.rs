@@ -9,7 +9,6 @@
 //! rights.
 //! Changes of roles and rights need more: they commit only if the role that makes them is unchanged.
 
-use super::begin::BeginPurpose;
 use super::block::TransactionBlock;
 use crate::error::Error;
 use crate::session::Session;
@@ -78,13 +77,9 @@ impl TransactionBlock {
 
 impl Session {
     /// Brings the rights of an open transaction up to date for its next statement.
-    pub(in crate::session) async fn refresh_rights(
-        &mut self,
-        purpose: BeginPurpose,
-        now: Instant,
-    ) -> Result<(), Error> {
+    pub(in crate::session) async fn refresh_rights(&mut self, now: Instant) -> Result<(), Error> {
         if let Some(known) = self.stale_rights_version(now) {
-            self.read_rights(known, purpose, now).await?;
+            self.read_rights(known, now).await?;
         }
         self.apply_rights();
         Ok(())
@@ -133,11 +128,8 @@ impl Session {
 
     /// Takes the rights of the newest catalog, if that is newer than the version `known`.
     #[crate::boxed]
-    async fn read_rights(&mut self, known: u64, purpose: BeginPurpose, now: Instant) -> Result<(), Error> {
-        let newest = match purpose {
-            BeginPurpose::Statement => self.catalog_for_statement().await?,
-            BeginPurpose::Own => self.current_catalog().await?,
-        };
+    async fn read_rights(&mut self, known: u64, now: Instant) -> Result<(), Error> {
+        let newest = self.current_catalog().await?;
         let Some(block) = &mut self.block else { return Ok(()) };
         let base = if block.overlay { &block.base } else { &block.view };
         if let Some(base) = base.clone().filter(|_| newest.version() > known) {

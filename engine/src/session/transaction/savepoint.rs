@@ -116,8 +116,9 @@ impl Session {
         block.streams.retain(|number, _| *number <= begun);
         self.state.keeper.release_claims_since(savepoint.claims);
         block.savepoints.truncate(place + 1);
-        self.state.keeper.release_unneeded_locks().await;
+        self.release_unneeded_locks().await;
         self.end_cursors_since(begun);
+        let watch = self.outage_watch();
         let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
         match &mut block.txn {
             Some(txn) => {
@@ -126,7 +127,7 @@ impl Session {
                 if block.overlay {
                     let (view, overlay) = match changed {
                         Some(view) => (view, true),
-                        None => (self.gateway.catalog.catalog_for(txn).await?, false),
+                        None => (watch.run(Box::pin(self.gateway.catalog.catalog_for(txn))).await?, false),
                     };
                     block.view = Some(view);
                     block.overlay = overlay;

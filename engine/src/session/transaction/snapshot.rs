@@ -39,14 +39,15 @@ impl Session {
         let options = TxnOptions { isolation: block.isolation, read_only: block.read_only, ..TxnOptions::default() };
         // Preparing a statement may already have begun a transaction.
         self.abort_attempt().await;
-        let mut txn = self.gateway.client.begin_at(read_id, options).await?;
+        let mut txn = self.run_stoppable(self.gateway.client.begin_at(read_id, options)).await?;
         txn.attach_session(&self.state.keeper);
-        let view = self.gateway.catalog.catalog_for(&txn).await?;
+        let view = self.run_stoppable(self.gateway.catalog.catalog_for(&txn)).await?;
         if let Some(block) = &mut self.block {
             (block.txn, block.view, block.rights_read) = (Some(txn), Some(view), None);
             // Rule out a retry, which would begin at another state.
             block.statements += 1;
         }
+        self.register_job();
         Ok(CommandTag::new("SET"))
     }
 }

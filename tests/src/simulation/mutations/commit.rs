@@ -4,6 +4,16 @@ use super::{BugDetector, Mutation};
 
 pub(super) const BUGS: &[Mutation] = &[
     Mutation {
+        name: "handover-forgets-locks",
+        what: "a commit that was left to a task succeeds without the advisory lock that its session has released",
+        finder: BugDetector::Test("a_commit_in_the_background_needs_its_advisory_lock"),
+    },
+    Mutation {
+        name: "silence-taken-for-work",
+        what: "a leader that never answers counts as busy, so a commit waits through the whole outage",
+        finder: BugDetector::Test("a_commit_on_an_isolated_gateway_gives_up"),
+    },
+    Mutation {
         name: "superseded-unasked",
         what: "an attempt on path FAST is superseded because of silence",
         finder: BugDetector::Seed { workload: "bank", seed: 27, within: Some(200) },

@@ -113,7 +113,7 @@ impl Participant {
     /// Adds the write that leaves the evidence to the next leader of `range`, if a claim may still come. The range must stay frozen.
     pub(super) fn store_reclaim_evidence(&self, range: RangeId, batch: &mut EntryBatch) {
         let state = self.state.lock();
-        if state.unclaimed.may_expect_claim(self.gateways.oldest_read_id())
+        if state.unclaimed.may_expect_claim(self.gateways.oldest_live_read_id())
             && state.unclaimed.bytes() <= MAX_TRANSFERRED_LOCK_BYTES
         {
             let packed = codec::encode(&(range, &state.unclaimed));
@@ -130,7 +130,7 @@ impl Participant {
     pub(in crate::participant) fn expire_reclaim_evidence(&self, state: &mut ParticipantState, age: Duration) {
         if state.unclaimed.is_open()
             && age >= GATEWAY_LIVENESS_TIMEOUT
-            && !state.unclaimed.may_expect_claim(self.gateways.oldest_read_id())
+            && !state.unclaimed.may_expect_claim(self.gateways.oldest_live_read_id())
         {
             state.unclaimed.close();
         }

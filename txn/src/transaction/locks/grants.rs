@@ -44,10 +44,11 @@ impl Transaction {
         self.memory.unlock_after(after);
         self.taken.release_after(after);
         self.note_definition_locks_released(after);
+        let mut deadline = None;
         for (range, locked) in &self.locked {
             let (router, span) = (Arc::clone(self.client.router()), locked.span.clone());
             let since = async move { unlock(&router, span, || Request::UnlockSince { attempt, after, up_to }).await };
-            self.run_local_or_spawn(*range, Box::pin(since)).await;
+            self.run_local_or_spawn(*range, Box::pin(since), &mut deadline).await;
         }
     }
 

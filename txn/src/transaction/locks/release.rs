@@ -4,7 +4,8 @@ use crate::Attempt;
 use crate::api::Request;
 use crate::router::Router;
 use crate::transaction::handle::Transaction;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, poll_immediate};
+use quorate_net::runtime::Instant;
 use quorate_storage::{RangeId, Span};
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +13,8 @@ use tokio::sync::oneshot;
 
 /// How long the end of a transaction waits for ranges on other nodes to release its locks.
 const UNLOCK_TIMEOUT: Duration = Duration::from_millis(50);
+/// How long it waits for all ranges together. A range that this node leads may have lost its majority.
+const TOTAL_UNLOCK_TIMEOUT: Duration = Duration::from_millis(250);
 
 impl Transaction {
     /// Notes that this attempt's commit has released its locks in these ranges.
@@ -39,28 +42,38 @@ impl Transaction {
     /// Releases all volatile locks: on this node at once, on others in the background.
     pub(in crate::transaction) async fn release(&mut self) {
         let attempt = self.unregister_locking();
+        let mut deadline = None;
         for (range, locked) in std::mem::take(&mut self.locked) {
             let router = Arc::clone(self.client.router());
             let unlocking = async move { unlock(&router, locked.span, || Request::Unlock { attempt }).await };
-            self.run_local_or_spawn(range, Box::pin(unlocking)).await;
+            self.run_local_or_spawn(range, Box::pin(unlocking), &mut deadline).await;
         }
     }
 
     /// Runs `work` for a range: at once if this node leads it, else in the background. A transaction with explicit
     /// locks waits briefly for their release, so that the rows are free when its client gets the answer. The future is
-    /// boxed because it is large, and would otherwise be part of every caller's future.
-    pub(super) async fn run_local_or_spawn(&self, range: RangeId, work: BoxFuture<'static, ()>) {
+    /// boxed because it is large, and would otherwise be part of every caller's future. The first wait sets the
+    /// `deadline`, after which all work is left to the background.
+    pub(super) async fn run_local_or_spawn(
+        &self,
+        range: RangeId,
+        mut work: BoxFuture<'static, ()>,
+        deadline: &mut Option<Instant>,
+    ) {
         let router = self.client.router();
-        if router.is_local(range) {
-            return work.await;
+        let is_local = router.is_local(range);
+        if is_local && poll_immediate(&mut work).await.is_some() {
+            return;
         }
         let (done, told) = oneshot::channel::<()>();
         router.tasks().spawn(async move {
             work.await;
             drop(done);
         });
-        if self.keeps_out {
-            router.runtime().timeout(UNLOCK_TIMEOUT, told).await;
+        if is_local || self.keeps_out {
+            let now = router.runtime().now();
+            let left = deadline.get_or_insert(now + TOTAL_UNLOCK_TIMEOUT).saturating_duration_since(now);
+            router.runtime().timeout(if is_local { left } else { left.min(UNLOCK_TIMEOUT) }, told).await;
         }
     }
 }

@@ -148,6 +148,20 @@ pub(super) async fn downgrade_lock_row(keeper: &SessionLocks, name: &[u8]) -> Re
     Ok(())
 }
 
+/// Deletes the rows of these names, and releases their locks. A task does it, so that the caller may stop waiting.
+pub(super) async fn release_with_rows(client: &Client, locks: Vec<(Vec<u8>, SessionLockRow, Arc<NamedLock>)>) {
+    let (done, released) = tokio::sync::oneshot::channel::<()>();
+    let own = client.clone();
+    client.spawn(async move {
+        for (name, lasting, hold) in locks {
+            delete_lock_row(&own, &name, lasting).await;
+            hold.release().await;
+        }
+        drop(done);
+    });
+    released.await.unwrap_or_default();
+}
+
 /// Releases a lock whose session is gone.
 pub(super) fn release_orphaned_lock(client: &Client, name: Vec<u8>, kept: HeldClaims) {
     let HeldClaims { hold, lasting: Some(lasting), .. } = kept else { return };

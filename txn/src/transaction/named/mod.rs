@@ -43,12 +43,16 @@ pub(super) struct NamedLockDependencies {
     locked_objects: Option<BTreeMap<u32, u32>>,
     /// See `Transaction::ignore_prepared`.
     ignores_prepared: bool,
+    /// The progress of a commit that may go on without its session.
+    pub(super) commit: Option<std::sync::Arc<super::CommitProgress>>,
 }
 
 impl NamedLockDependencies {
     pub(super) fn held_locks(&self) -> Vec<(Span, HeldLocks)> {
         let mut all = self.holdings.clone();
-        if let Some(keeper) = self.keeper.as_ref().filter(|_| !planted("named-locks-unasked")) {
+        if let Some(locks) = self.commit.as_ref().and_then(|commit| commit.locks_at_handover.get()) {
+            all.extend_from_slice(locks);
+        } else if let Some(keeper) = self.keeper.as_ref().filter(|_| !planted("named-locks-unasked")) {
             keeper.collect_held_locks(&mut all);
         }
         all

@@ -251,7 +251,8 @@ impl SessionLocks {
         !self.0.unsettled.load(Ordering::Relaxed)
     }
 
-    /// Ends a statement: releases the locks that no claim needs any more.
+    /// Ends a statement: releases the locks that no claim needs any more. If the future is dropped, the locks without
+    /// any claim are released in the background, and the next call downgrades the others.
     pub async fn release_unneeded_locks(&self) {
         if !self.has_no_unneeded_locks() {
             self.release_all_unneeded().await;
@@ -264,6 +265,7 @@ impl SessionLocks {
             kept.session =
                 kept.session.map(|count| ClaimCounter { held: count.held - count.given_up, ..ClaimCounter::default() });
         });
+        self.release_unclaimed().await;
         let too_strong = |(name, kept): (&Vec<u8>, &HeldClaims)| kept.needs_downgrade().then(|| name.clone());
         let names: Vec<Vec<u8>> = self.0.state.lock().names.iter().filter_map(too_strong).collect();
         let mut failed = false;
@@ -274,6 +276,23 @@ impl SessionLocks {
             }
         }
         self.0.unsettled.store(failed, Ordering::Relaxed);
+    }
+
+    /// Releases the locks that have no claim left. A lock that is dropped releases itself.
+    async fn release_unclaimed(&self) {
+        let (mut with_rows, mut volatile) = (Vec::new(), Vec::new());
+        for (name, kept) in self.0.state.lock().names.extract_if(.., |_, kept| kept.claimed_mode().is_none()) {
+            match kept.lasting {
+                Some(row) => with_rows.push((name, row, kept.hold)),
+                None => volatile.push(kept.hold),
+            }
+        }
+        if !with_rows.is_empty() {
+            lock_rows::release_with_rows(&self.0.client, with_rows).await;
+        }
+        for hold in volatile {
+            hold.release().await;
+        }
     }
 
     /// Downgrades the lock of a name to what its claims need. The row comes first, since waiting sessions check it.
@@ -342,7 +361,7 @@ impl SessionLocks {
     }
 
     /// Adds the locks that a commit must check. For a claim that a row backs, that is only the liveness lock.
-    pub(super) fn collect_held_locks(&self, all: &mut Vec<(Span, HeldLocks)>) {
+    pub(in crate::transaction) fn collect_held_locks(&self, all: &mut Vec<(Span, HeldLocks)>) {
         for kept in self.0.state.lock().names.values() {
             let lasting = kept.lasting.as_ref().filter(|_| kept.session_scope_mode().is_some());
             all.extend(lasting.and_then(|lasting| lasting.sign.held_lock()));

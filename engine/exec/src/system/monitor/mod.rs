@@ -20,9 +20,10 @@ use crate::Row;
 use crate::eval::{Context, Env};
 use crate::monitor::{INSUFFICIENT_PRIVILEGE_TEXT, MonitorRequest};
 use crate::monitor_call::waits::ClusterWaits;
-use crate::monitor_call::{collect_node_lists, database_counters, query_all_nodes};
+use crate::monitor_call::{collect_node_lists, database_counters, query_all_nodes, transaction_holds};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{RoleId, system};
+use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::collections::BTreeMap;
@@ -53,7 +54,9 @@ async fn pg_catalog_rows(asked: &SystemTableQuery<'_>, env: &mut Env) -> Option<
             let asks_delays = wants_waits && env.facts.state.client.version().has(quorate_storage::Feature::Health);
             let delayed = if asks_delays { collect_node_lists(env, MonitorRequest::Delayed).await } else { Vec::new() };
             let all = collect_node_lists(env, MonitorRequest::Sessions).await;
-            rows_from_replies(asked, env, (all, waits, delayed.into_iter().collect()), sessions::fill_activity)
+            let wants_holds = asked.reads_column("backend_xmin");
+            let holds = if wants_holds { transaction_holds(env, TxnId(u64::MAX)).await } else { Vec::new() };
+            rows_from_replies(asked, env, (all, waits, delayed.into_iter().collect(), holds), sessions::fill_activity)
         }
         "pg_stat_ssl" => {
             let all = collect_node_lists(env, MonitorRequest::Sessions).await;
@@ -168,7 +171,7 @@ async fn rows_from_node_lists<T: bincode::Decode<()>>(
 }
 
 /// Whether the current role may see what `role` runs.
-fn may_see_role_activity(env: &Env, role: u32) -> bool {
+pub(super) fn may_see_role_activity(env: &Env, role: u32) -> bool {
     env.facts.actor.can_see_other_sessions() || env.facts.actor.has_privileges_of(RoleId(role))
 }
 

@@ -1,9 +1,9 @@
 //! `pg_stat_activity`, `pg_stat_ssl`, `pg_stat_gssapi`, `pg_stat_replication` and `pg_locks`.
 
 use super::{INSUFFICIENT_PRIVILEGE_TEXT, may_see_role_activity, number_value};
-use crate::monitor::{ActiveSlotStatus, ActivityState, SessionStatus, address_value};
+use crate::monitor::{ActiveSlotStatus, ActivityState, SessionStatus, TransactionHold, address_value};
 use crate::monitor_call::waits::ClusterWaits;
-use crate::system::{SystemRows, oid, text};
+use crate::system::{SystemRows, oid, text, xid_value};
 use quorate_planner::catalog::{DatabaseId, RoleId, TableId};
 use quorate_storage::keys::NAMED_LOCK_PREFIX;
 use quorate_txn::LockMode;
@@ -13,10 +13,14 @@ use quorate_types::named::base::lsn;
 use quorate_types::row::TableKeyPrefix;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The sessions of all nodes, their locks, and those of them that wait for admission.
-type ActivityInputs = (Vec<(u64, SessionStatus)>, Option<ClusterWaits>, BTreeSet<(u64, i32)>);
+/// The sessions of all nodes, their locks, those of them that wait for admission, and their transactions.
+type ActivityInputs =
+    (Vec<(u64, SessionStatus)>, Option<ClusterWaits>, BTreeSet<(u64, i32)>, Vec<(u64, TransactionHold)>);
 
-pub fn fill_activity(rows: &mut SystemRows<'_>, (sessions, waits, delayed): ActivityInputs) {
+pub fn fill_activity(rows: &mut SystemRows<'_>, (sessions, waits, delayed, holds): ActivityInputs) {
+    let active = holds.into_iter().filter(|(_, hold)| !hold.is_lost);
+    let oldest_ids: BTreeMap<_, _> =
+        active.filter_map(|(node, hold)| Some(((node, hold.owner?.pid), hold.id))).collect();
     let (env, awaited) = (rows.env, waits.as_ref().map(awaited_locks).unwrap_or_default());
     let time = |time: Option<i64>| time.map_or(Value::Null, Value::Timestamptz);
     for (node, session) in sessions {
@@ -47,6 +51,7 @@ pub fn fill_activity(rows: &mut SystemRows<'_>, (sessions, waits, delayed): Acti
             ("wait_event_type", shown(wait.map(|wait| wait.0).into())),
             ("wait_event", shown(wait.map(|wait| wait.1).into())),
             ("state", shown(text(session.state.name()))),
+            ("backend_xmin", oldest_ids.get(&(node, session.pid)).map(|id| xid_value(id.0)).into()),
             ("query_id", shown(session.query_id.into())),
             ("query", text(if is_shown { &session.query } else { INSUFFICIENT_PRIVILEGE_TEXT })),
             ("backend_type", shown(text("client backend"))),

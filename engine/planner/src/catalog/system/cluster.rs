@@ -37,6 +37,7 @@ pub(super) const TABLES: &[&str] = &[
      source_lsn:pg_lsn lag:interval tables:int8 tables_copied:int8 node_id:int8 job_id:int8",
     "subscription_tables 12861 v subid:oid name:text database_name:text relid:oid table_name:text state:text \
      rows_copied:int8 copied_lsn:pg_lsn",
-    "holds 12870 v kind:text name:text commit_id:int8 time:timestamptz state:text blocked_by:text",
+    "holds 12870 v kind:text name:text commit_id:int8 time:timestamptz state:text blocked_by:text node_id:int8 \
+     pid:int4 user_name:text database:text",
     "commits 12805 v node_id:int8 path:text reason:text transactions:int8",
 ];
