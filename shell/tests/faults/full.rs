@@ -27,6 +27,7 @@ async fn a_server_refuses_rows_starts_without_a_free_byte_and_resumes_after_a_dr
     server.start(None);
     let mut connection = connect(&server).await;
     connection.batch(CREATE).await.unwrap();
+    connection.batch("CREATE TABLE kept (id int)").await.unwrap();
     let mut rows = 0;
     let refusal = loop {
         match connection.batch(INSERT).await {
@@ -46,9 +47,8 @@ async fn a_server_refuses_rows_starts_without_a_free_byte_and_resumes_after_a_dr
 
     connection.batch("DROP TABLE t").await.unwrap();
     connection.batch("SELECT quorate.set_cluster_setting('retention', '20s')").await.unwrap();
-    connection.batch(CREATE).await.unwrap();
     for _ in 0..120 {
-        if connection.batch("INSERT INTO t DEFAULT VALUES").await.is_ok() {
+        if connection.batch("INSERT INTO kept VALUES (1)").await.is_ok() {
             return;
         }
         tokio::time::sleep(Duration::from_millis(500)).await;

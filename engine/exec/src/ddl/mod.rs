@@ -54,7 +54,8 @@ use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, SharedDescriptor};
 use quorate_planner::parser::AccessStatement;
 use quorate_planner::plan::Ddl;
 use quorate_planner::plan::changes::ddl::AccessChange;
-use quorate_storage::Feature;
+use quorate_storage::keys::CATALOG_PREFIX;
+use quorate_storage::{Feature, Span};
 use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
 pub use routine::adopt_new_catalog;
@@ -95,6 +96,9 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
     let tag = ddl_context.context.program.plan.tag;
     let in_use = open_cursors::TablesInUse::before(ddl_context.context.env, ddl);
     in_use.refuse_statement(&facts.catalog, ddl, tag)?;
+    if !may_use_last_disk_space(ddl) {
+        ddl_context.context.txn.count_as_deletions(Span::prefix(&[CATALOG_PREFIX]));
+    }
     let with_triggers = routine::truncated_with_triggers(&facts.catalog, ddl);
     let changed = match ddl {
         Ddl::Refresh { table, .. } => {
@@ -111,6 +115,14 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
         change.view.as_ref().map_or(Ok(()), |new| in_use.refuse_loss(&facts.catalog, new)).map(|()| change)
     });
     changed.inspect_err(|_| crate::eval::undo_call_effects(ddl_context.context.env))
+}
+
+/// Whether a statement passes on a disk that refuses even DELETE: it frees space, or decides who may use the database. Any other
+/// could be repeated until the node stops.
+fn may_use_last_disk_space(ddl: &Ddl) -> bool {
+    let drops = matches!(ddl, Ddl::Drop { .. } | Ddl::DropDatabase { .. } | Ddl::DiscardTemporary { .. });
+    let empties = matches!(ddl, Ddl::Truncate { .. } | Ddl::OnCommit { .. });
+    drops || empties || matches!(ddl, Ddl::Nothing | Ddl::Access(_))
 }
 
 /// The query of a materialized view runs as its owner. It is restricted at CREATE too, so that it does not fail later.

@@ -86,6 +86,7 @@ async fn every_path_of_a_commit_is_refused_and_what_frees_space_is_not() {
         leave_free(&world, 0..nodes, EXHAUSTED_BYTES).await;
         assert_refused(&mut session, "DELETE FROM follows").await;
         assert_refused(&mut session, "NOTIFY listeners").await;
+        assert_refused(&mut session, "COMMENT ON TABLE t IS 'a role could repeat this without end'").await;
         run_all(
             &mut session,
             &[
@@ -149,8 +150,11 @@ async fn a_commit_is_refused_if_the_rows_that_it_replaces_do_not_fit() {
     let load = "CREATE TABLE t AS SELECT g / 125 AS id, decode(string_agg(md5(g::text), ''), 'hex') AS line
         FROM generate_series(0, 124999) g GROUP BY 1";
     run_all(&mut session, &[load]).await;
+    // The free space is set once all replicas have applied the load.
+    tokio::time::sleep(MEASUREMENT_TIME).await;
     leave_free(&world, 0..3, FULL_BYTES).await;
-    assert!(assert_refused(&mut session, "DELETE FROM t").await.contains("former versions"));
+    let told = assert_refused(&mut session, "DELETE FROM t").await;
+    assert!(told.contains("former versions"), "{told}");
     run_all(&mut session, &["DELETE FROM t WHERE id < 200"]).await;
     end(&world).await;
 }

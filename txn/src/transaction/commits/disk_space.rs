@@ -31,6 +31,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+/// The rows in flight of one commit take at most this fraction (1/n) of the least headroom. Each goes to the log and to a table.
+const UNCHECKED_HEADROOM_DIVISOR: u64 = 16;
+
 /// The writes that a node's disk can still take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DiskState {
@@ -124,6 +127,13 @@ impl Client {
         self.shared.disks.has_full_disk.load(Ordering::Relaxed)
     }
 
+    /// The bytes of rows that a large commit may have on their way, which no later check can stop.
+    pub(super) fn max_unchecked_bytes(&self) -> usize {
+        let headroom =
+            self.shared.disks.min_checked_writes.load(Ordering::Relaxed).saturating_mul(DEFAULT_INLINE_ROW_BYTES);
+        usize::try_from(headroom / UNCHECKED_HEADROOM_DIVISOR).unwrap_or(usize::MAX)
+    }
+
     /// The nodes whose full disks make this gateway refuse new rows in a range, ascending.
     pub fn nodes_refusing_writes(&self, range: &RangeDescriptor) -> Vec<NodeId> {
         if range.span.end.as_slice() <= [USER_PREFIX].as_slice() {
@@ -135,7 +145,7 @@ impl Client {
 
 impl Transaction {
     /// Lets all writes in `span` pass on a full disk for as long as deletions do. It is meant for the writes that a deletion brings
-    /// with it.
+    /// with it, and for those of the catalog that can wait.
     pub fn count_as_deletions(&mut self, span: Span) {
         if !self.deletion_spans.contains(&span) {
             self.deletion_spans.push(span);

@@ -372,7 +372,7 @@ impl ReservedRowWriter for Transaction {
                 in_flight += bytes;
                 let answer = self.send_rows(part_key, id, rows, recorder);
                 sending.push(answer.map_ok(move |()| (bytes, in_flight, sent)));
-                while !window.has_capacity(sending.len(), in_flight)
+                while (!window.has_capacity(sending.len(), in_flight) || in_flight > self.client.max_unchecked_bytes())
                     && let Some((bytes, together, sent)) = sending.next().await.transpose()?
                 {
                     in_flight -= bytes;

@@ -73,8 +73,8 @@ fn a_compaction_waits_for_room_and_then_needs_that_of_a_few_tables() {
     let before = used_bytes(dir.path());
 
     disk.0.store(before + TABLE_BYTES / 2, Ordering::Relaxed);
-    assert!(!engine.compact().unwrap());
-    assert_eq!(used_bytes(dir.path()), before);
+    while engine.compact().unwrap() {}
+    assert!(used_bytes(dir.path()) > before - TABLE_BYTES / 2, "only the deletions themselves can be moved");
 
     disk.0.store(before + 2 * TABLE_BYTES, Ordering::Relaxed);
     while engine.compact().unwrap() {}
