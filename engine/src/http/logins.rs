@@ -1,7 +1,7 @@
 //! The logins of the console, kept in the node's memory under random cookies, and the check of passwords.
 //!
 //! Without a quorum, roles are those of the newest catalog that the node has seen. A node that has seen none since its
-//! start admits nobody to the console, and to `/metrics` the monitors that it has saved.
+//! start refuses all passwords for the console, and admits to `/metrics` the monitors that it has saved.
 
 use super::ticket::{ConsoleKey, LoginTicket, hex};
 use crate::node::Node;

@@ -84,7 +84,7 @@ async fn saved_monitors_read_metrics_until_the_catalog_is_readable() {
         node.kill().await;
     }
 
-    // Alone, it admits the monitors to the metrics, and nobody to the console.
+    // Alone, it admits the monitors to the metrics, but not to the console.
     let first = builder("n1").start().await.unwrap();
     let listener = listen(&first).await;
     let admitted = ["kept:a", "changed:b"].map(|login| (login, 200));
