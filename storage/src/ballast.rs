@@ -1,6 +1,6 @@
 //! The ballast: a file without content that keeps disk space from other programs, until the node needs it.
 //!
-//! Its blocks are reserved and never written, so resizing it takes no time. A file system that cannot reserve blocks gets an empty
+//! The blocks are reserved and never written, so resizing it takes no time. A file system that cannot reserve blocks gets an empty
 //! file. Releases that do not know the file ignore it.
 
 use rustix::fs::{FallocateFlags, fallocate};

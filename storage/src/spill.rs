@@ -6,7 +6,8 @@
 //!   SpillExtent position and checksum of one block
 //! ```
 //! Invariant: a file has no name, so a statement that is cancelled, fails or is killed leaves nothing behind.
-//! Invariant: spilling leaves the reserve of a disk, at least [`MIN_FREE_DISK_BYTES`], to the log, whose failure would stop the node.
+//! Invariant: spilling leaves the reserve of a disk, at least [`MIN_FREE_DISK_BYTES`], to the log, whose failure would
+//! stop the node.
 
 use crate::Error;
 use crate::scratch::ScratchDirectory;

@@ -1,4 +1,5 @@
-//! Rows fill a small disk (tmpfs): writes are refused, the database opens even with no byte left, and freed space is used again.
+//! Rows fill a small disk (tmpfs): writes are refused, the database opens even with no byte left, and freed space is
+//! used again.
 
 use super::disk::{Mount, fill};
 use crate::nodes::restartable::{LOOPBACK, Server, postgres};

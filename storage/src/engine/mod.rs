@@ -249,8 +249,8 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         0
     }
 
-    /// Sets whether the engine should free disk space even where that is much work for little. Each call also lets it try the
-    /// compactions again for which it had no room.
+    /// Sets whether the engine should free disk space even where that is much work for little. Each call also lets it
+    /// try the compactions again for which it had no room.
     fn set_short_of_space(&self, _is_short: bool) {}
 
     /// The tables that were found damaged and are still in use. Cheap while there are none.

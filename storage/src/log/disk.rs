@@ -7,8 +7,8 @@
 //! ```
 //! Files that were written before are written again (recycled), and new ones are filled with zeros first ([`super::zeroed`]).
 //!
-//! A purge writes before it frees. If the entries that it might move do not fit on the disk, it waits, and asks for the truncation of
-//! all groups.
+//! A purge writes before it frees. If the entries that it might move do not fit on the disk, it waits, and asks for the
+//! truncation of all groups.
 //!
 //! Failure: after any error the log is poisoned and refuses to append. raft-engine panics when an fsync fails, because the
 //! pages are gone then and a second fsync would lie; the owner of the thread lets the process die, or poisons the embedded
@@ -46,8 +46,8 @@ const STORE_GROUP: u64 = 0;
 const GRANTED_BOUND_KEY: &[u8] = b"granted";
 /// Most bytes of entries that one read returns, whatever the caller allows.
 const MAX_READ_BYTES: u64 = 1 << 30;
-/// On a small disk, the moved entries are rewritten once this share of them is garbage. The share counts entries, and a few large
-/// ones outweigh many of idle groups.
+/// On a small disk, the moved entries are rewritten once this share of them is garbage. The share counts entries, and a
+/// few large ones outweigh many of idle groups.
 const SMALL_DISK_GARBAGE_RATIO: f64 = 0.02;
 
 /// The memory of a removed group. The purge that moves its removal gives it an empty index again, which raft-engine keeps
@@ -63,7 +63,8 @@ pub struct LogSettings {
     pub purge_bytes: u64,
     /// Recent entries kept in memory, in bytes.
     pub tail_bytes: u64,
-    /// Whether the log keeps close to these sizes even with large entries, at the price of more snapshots for absent followers.
+    /// Whether the log keeps close to these sizes even with large entries, at the price of more snapshots for absent
+    /// followers.
     pub is_on_small_disk: bool,
 }
 

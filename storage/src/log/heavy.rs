@@ -1,7 +1,8 @@
 //! Finds the groups whose entries should be truncated before a purge has to move them, on a small disk.
 //!
-//! raft-engine moves up to [`MAX_MOVED_ENTRIES`] old entries of each group, whatever their size, and only asks for the truncation of
-//! groups with more. So a load in large entries is kept twice, in a log whose files are meant to be smaller than a few of them.
+//! raft-engine moves up to [`MAX_MOVED_ENTRIES`] old entries of each group, whatever their size, and only asks for the
+//! truncation of groups with more. So a load in large entries is kept twice, in a log whose files are meant to be
+//! smaller than a few of them.
 
 use super::GroupAppend;
 use crate::RangeId;

@@ -15,7 +15,8 @@ use std::sync::Arc;
 /// The mean size of recent batches from which space is only reserved, and the number of batches that count as recent.
 const LARGE_BATCH_BYTES: usize = 128 << 10;
 const RECENT_BATCH_COUNT: usize = 4;
-/// The log takes no more than this fraction (1/n) of the free space ahead of time. The last bytes of a disk must serve flushes too.
+/// The log takes no more than this fraction (1/n) of the free space ahead of time. The last bytes of a disk must serve
+/// flushes too.
 const FREE_SPACE_DIVISOR: u64 = 4;
 
 /// The file system under raft-engine.

@@ -1,7 +1,7 @@
 //! The store's part in keeping the disk from filling up.
 //!
-//! The node measures the disk, whenever the store reports that it has written some more. While the disk is short of space, the store
-//! tidies up without waiting to be quiet (`apply/checkpoint.rs`).
+//! The node measures the disk, whenever the store reports that it has written some more. While the disk is short of
+//! space, the store tidies up without waiting to be quiet (`apply/checkpoint.rs`).
 
 use super::StoreHandle;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

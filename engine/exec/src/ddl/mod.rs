@@ -117,8 +117,8 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
     changed.inspect_err(|_| crate::eval::undo_call_effects(ddl_context.context.env))
 }
 
-/// Whether a statement passes on a disk that refuses even DELETE: it frees space, or decides who may use the database. Any other
-/// could be repeated until the node stops.
+/// Whether a statement passes on a disk that refuses even DELETE: it frees space, or decides who may use the database.
+/// Any other could be repeated until the node stops.
 fn may_use_last_disk_space(ddl: &Ddl) -> bool {
     let drops = matches!(ddl, Ddl::Drop { .. } | Ddl::DropDatabase { .. } | Ddl::DiscardTemporary { .. });
     let empties = matches!(ddl, Ddl::Truncate { .. } | Ddl::OnCommit { .. });

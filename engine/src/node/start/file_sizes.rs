@@ -1,8 +1,8 @@
 //! The sizes of memtables, tables and log files, which shrink on a disk with little room.
 //!
-//! The log takes up to six memtables, and a compaction at least a table. On a small disk the usual sizes would leave nothing for
-//! rows, and one flush would take more than the reserve. So a memtable is at most 1/128 of the *room*: the free space and that of
-//! the node's own files, when it starts. From 8 GiB on, nothing shrinks.
+//! The log takes up to six memtables, and a compaction at least a table. On a small disk the usual sizes would leave
+//! nothing for rows, and one flush would take more than the reserve. So a memtable is at most 1/128 of the *room*: the
+//! free space and that of the node's own files, when it starts. From 8 GiB on, nothing shrinks.
 
 use crate::node::MemoryBudget;
 use quorate_storage::engine::EngineSettings;

@@ -2,8 +2,7 @@
 //!
 //! | file | job |
 //! |---|---|
-//! | `storage.rs` | opens the data directory or memory, and keeps the node's small files |
-//! | `file_sizes.rs` | fits the sizes of memtables, tables and log files to the disk |
+//! | `storage.rs`, `file_sizes.rs` | open the data directory or memory, with files that fit the disk |
 //! | `identity.rs` | gets the node's certificate, by founding or joining a cluster |
 //! | `deferred_transport.rs` | a transport that is bound after the layers above it |
 //! | `threads.rs` | creates the threads of the store, the engine and the network |

@@ -1,7 +1,7 @@
 //! Measures the disk, keeps the ballast, and tells the gateway which disks are full, so that it refuses writes in time.
 //!
-//! The *reserve* is the least of a tenth of the disk, 10 GiB, and the size of the store. The *usable* space is the free space with
-//! the ballast, less twice the unflushed writes: a flush needs them once, and its compaction again.
+//! The *reserve* is the least of a tenth of the disk, 10 GiB, and the size of the store. The *usable* space is the free
+//! space with the ballast, less twice the unflushed writes: a flush needs them once, and its compaction again.
 //!
 //! | level | begins | ends | effect |
 //! |---|---|---|---|
@@ -10,15 +10,15 @@
 //! | `Full` | usable space below half the reserve | at the reserve | new rows are refused |
 //! | `Exhausted` | usable space below a quarter | at half | DELETE is refused too |
 //!
-//! A small store counts as 256 MiB for the first two levels, but only as 32 MiB for the others: on a large disk that other programs
-//! have nearly filled, it goes on while there is room for it.
+//! A small store counts as 256 MiB for the first two levels, but only as 32 MiB for the others: on a large disk that
+//! other programs have nearly filled, it goes on while there is room for it.
 //!
 //! The disk is measured every second, and after every MiB that the store writes, or less as the space runs out.
 //! While an upgrade is held, a gateway knows only its
 //! own disk. If that is full, it refuses the writes to its own ranges, since it cannot count on a majority with room.
 //!
-//! The ballast lets a node start on a disk that another program has filled. A node without a network has only the smallest one, so
-//! that an embedded database stays small.
+//! The ballast lets a node start on a disk that another program has filled. A node without a network has only the
+//! smallest one, so that an embedded database stays small.
 
 use super::space::FreeSpaceLevel;
 use crate::error::Result;
@@ -86,7 +86,8 @@ impl DiskMeasurement {
     /// The size that a ballast of `held` bytes should have. It is given up while there is still as much other space.
     fn ballast_bytes(self, held: u64, has_network: bool) -> u64 {
         let half_reserve = self.reserve(MIN_STORE_BYTES_FOR_WARNINGS) / 2;
-        // A start may have to flush all of a small store. Powers of two keep a growing one from resizing the file all the time.
+        // A start may have to flush all of a small store. Powers of two keep a growing one from resizing the file all
+        // the time.
         let needed = if has_network { self.stored + START_BYTES } else { MIN_BALLAST_BYTES };
         let whole = needed.min(half_reserve).min(MAX_BALLAST_BYTES);
         let whole = whole.next_power_of_two().min(half_reserve) / MIB * MIB;
@@ -100,7 +101,8 @@ impl DiskMeasurement {
 }
 
 impl NodeInner {
-    /// Measures the disk, and passes the result on. Returns the bytes that the store may write until the next measurement.
+    /// Measures the disk, and passes the result on. Returns the bytes that the store may write until the next
+    /// measurement.
     pub(in crate::node) fn measure_disk(&self) -> u64 {
         let disk = self.read_disk();
         let before = self.free_space_level();
@@ -209,14 +211,14 @@ fn log_level_change(before: FreeSpaceLevel, level: FreeSpaceLevel, available: u6
     }
 }
 
-/// Runs as long as the node, which has measured its disk once and may write `step` bytes until the next time. Only this task
-/// tells the gateway, which so never gets an older picture after a newer one.
+/// Runs as long as the node, which has measured its disk once and may write `step` bytes until the next time. Only this
+/// task tells the gateway, which so never gets an older picture after a newer one.
 pub(in crate::node) async fn run_disk_monitor(node: Weak<NodeInner>, mut step: u64) {
     let Some(inner) = node.upgrade() else { return };
     let runtime = inner.runtime.clone();
     let store = inner.running.store.clone();
     let mut machines = inner.machines.subscribe();
-    // A change before the subscription has woken nobody.
+    // A change before the subscription has woken no receiver.
     inner.tell_gateway_of_disks();
     drop(inner);
     loop {

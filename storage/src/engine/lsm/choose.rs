@@ -50,8 +50,8 @@ fn has_any(inputs: &[LiveTable], tables: &BTreeSet<u64>) -> bool {
     inputs.iter().any(|input| tables.contains(&input.table.id))
 }
 
-/// The compactions that are due, the most urgent first. A level whose target is below `smallest` bytes is not used. On a disk that
-/// `is_short` of space, those that only free space come first, and fewer deletions are worth one.
+/// The compactions that are due, the most urgent first. A level whose target is below `smallest` bytes is not used. On
+/// a disk that `is_short` of space, those that only free space come first, and fewer deletions are worth one.
 pub(super) fn due_compactions<'a>(
     version: &'a Version,
     smallest: u64,
@@ -91,7 +91,8 @@ fn choose_overfull_levels(
     })
 }
 
-/// Moves down the tables whose deletions hide a noticeable number of bytes, although their levels are within their targets.
+/// Moves down the tables whose deletions hide a noticeable number of bytes, although their levels are within their
+/// targets.
 fn choose_deletions(
     version: &Version,
     keyspace: Keyspace,

@@ -72,7 +72,8 @@ impl LsmEngine {
         Some(compaction)
     }
 
-    /// Compacts the keys of the inputs below `end`, or all of them. An input that reaches further stays with the rest of its keys.
+    /// Compacts the keys of the inputs below `end`, or all of them. An input that reaches further stays with the rest
+    /// of its keys.
     pub(super) fn run_compaction(&self, compaction: &Compaction, end: Option<&[u8]>) -> Result<StepOutcome, Error> {
         let version = self.layers().tables.clone();
 

@@ -1,15 +1,15 @@
 //! Compacts on a disk with little room.
 //!
-//! A compaction frees its inputs only at its end, and they may be most of the engine. But only compactions free the space of
-//! deleted rows. So one that would take much of the free space runs in steps, each with an edit of its own:
+//! A compaction frees its inputs only at its end, and they may be most of the engine. But only compactions free the
+//! space of deleted rows. So one that would take much of the free space runs in steps, each with an edit of its own:
 //!
 //! ```text
 //!   upper inputs    |--- discarded ---|::: this step :::|------------ later ------------|
 //!   target level    |  new  |   new   |::::: table :::::|     table     |     table     |
 //! ```
-//! A step merges one table of the target level with the keys that the upper inputs have there, and marks that part of them as
-//! discarded. So the steps together need room for the upper inputs and one table. A step that does not fit is postponed until the
-//! next flush, or until the node has measured the disk again.
+//! A step merges one table of the target level with the keys that the upper inputs have there, and marks that part of
+//! them as discarded. So the steps together need room for the upper inputs and one table. A step that does not fit is
+//! postponed until the next flush, or until the node has measured the disk again.
 //!
 //! Invariant: all upper inputs give up a span in the same edit, so no older version of a key stays above a newer one.
 
@@ -56,7 +56,8 @@ impl Layers {
 }
 
 impl LiveTable {
-    /// The table with only its keys below `key`, and the record of the rest unless that is empty. `key` is within its bounds.
+    /// The table with only its keys below `key`, and the record of the rest unless that is empty. `key` is within its
+    /// bounds.
     pub(super) fn divide_at(&self, key: &[u8]) -> (LiveTable, Option<TableRecord>) {
         let bounds = self.record.bounds();
         let mut head = TableRecord::clone(&self.record);

@@ -140,7 +140,8 @@ impl LsmEngine {
             if !self.pace.has_worker(EngineTask::Compact) {
                 while self.compact()? {}
             }
-            // Writes that cannot be refused, such as the undoing of a large commit, must not outrun the freeing of space.
+            // Writes that cannot be refused, such as the undoing of a large commit, must not outrun the freeing of
+            // space.
             while self.is_nearly_out_of_space() && self.compact()? {}
         }
         self.throttle_for_compaction(writer, bytes)

@@ -8,10 +8,11 @@
 //! | a deletion of one, or [counts as that](Transaction::count_as_deletions) | exhausted | not exhausted |
 //! | of the catalog, or a piece of a record | never | |
 //!
-//! So a minority of full disks refuses nothing. Aborts, decisions and garbage collection are no commits of a gateway, and always pass.
+//! So a minority of full disks refuses nothing. Aborts, decisions and garbage collection are no commits of a gateway,
+//! and always pass.
 //!
-//! The rows that a commit replaces move into the history, so a small commit may need much space, and after its decision nothing can
-//! refuse that. A voter therefore also counts as full if those rows do not fit (`replaced_bytes.rs`).
+//! The rows that a commit replaces move into the history, so a small commit may need much space, and after its decision
+//! nothing can refuse that. A voter therefore also counts as full if those rows do not fit (`replaced_bytes.rs`).
 //!
 //! Invariant: while the disks have ample room, a check is one relaxed load.
 
@@ -31,7 +32,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// The rows in flight of one commit take at most this fraction (1/n) of the least headroom. Each goes to the log and to a table.
+/// The rows in flight of one commit take at most this fraction (1/n) of the least headroom. Each goes to the log and to
+/// a table.
 const UNCHECKED_HEADROOM_DIVISOR: u64 = 16;
 
 /// The writes that a node's disk can still take.
@@ -110,7 +112,8 @@ impl LiveDisks {
 }
 
 impl Client {
-    /// Sets the disks of the nodes that are known to be live. A node that is left out counts as neither full nor having room.
+    /// Sets the disks of the nodes that are known to be live. A node that is left out counts as neither full nor having
+    /// room.
     pub fn set_live_disks(&self, disks: BTreeMap<NodeId, NodeDisk>) {
         let has_full_disk = disks.values().any(|disk| disk.state >= DiskState::Full);
         let headroom =
@@ -144,8 +147,8 @@ impl Client {
 }
 
 impl Transaction {
-    /// Lets all writes in `span` pass on a full disk for as long as deletions do. It is meant for the writes that a deletion brings
-    /// with it, and for those of the catalog that can wait.
+    /// Lets all writes in `span` pass on a full disk for as long as deletions do. It is meant for the writes that a
+    /// deletion brings with it, and for those of the catalog that can wait.
     pub fn count_as_deletions(&mut self, span: Span) {
         if !self.deletion_spans.contains(&span) {
             self.deletion_spans.push(span);
@@ -185,7 +188,8 @@ impl Transaction {
             voters.into_iter().find(|nodes| !nodes.is_empty())
         };
 
-        // Large values stay where they are, which bounds the bytes of a row. The bound often makes an estimate needless.
+        // Large values stay where they are, which bounds the bytes of a row. The bound often makes an estimate
+        // needless.
         let bound = self.overlay.mark().saturating_mul(DEFAULT_INLINE_ROW_BYTES);
         if blocking_voters(&|_| bound).is_none() || planted("full-disk-takes-writes") {
             return Ok(());
@@ -200,7 +204,8 @@ impl Transaction {
         )))
     }
 
-    /// Fails if a range has no room for its part of the writes. `known_kind` saves repeated checks from reading those again.
+    /// Fails if a range has no room for its part of the writes. `known_kind` saves repeated checks from reading those
+    /// again.
     pub(super) fn check_room_in(&self, range: &RangeDescriptor, known_kind: &mut Option<WriteKind>) -> Result<()> {
         let disks = &self.client.shared.disks;
         if !self.client.has_full_disk() || disks.refusing_voters(range, WriteKind::Put).is_empty() {

@@ -1,7 +1,8 @@
 //! Estimates the disk space of the rows that a commit replaces, from a sample of them.
 //!
-//! The gateway does not know their sizes: a statement reads only the columns that it needs, and a blind write reads nothing. The
-//! sample is compressed as the engine would compress it, so that a commit which fits is not refused for its raw size.
+//! The gateway does not know their sizes: a statement reads only the columns that it needs, and a blind write reads
+//! nothing. The sample is compressed as the engine would compress it, so that a commit which fits is not refused for
+//! its raw size.
 
 use crate::error::Result;
 use crate::router::Route;
@@ -15,7 +16,8 @@ use std::time::Duration;
 
 /// The most keys of a sample.
 const MAX_SAMPLED_KEYS: u64 = 128;
-/// The sample may wait for another commit, which may wait for this one's locks. After this time the commit goes on without it.
+/// The sample may wait for another commit, which may wait for this one's locks. After this time the commit goes on
+/// without it.
 const SAMPLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The bytes that the engine compresses together in the history.
 const HISTORY_BLOCK_BYTES: usize = 16 << 10;
