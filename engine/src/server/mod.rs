@@ -60,9 +60,7 @@ mod socket;
 mod startup;
 
 #[cfg(feature = "http")]
-#[cfg(feature = "http")]
-pub(crate) use certificate::LoadedCertificate;
-pub(crate) use certificate::ServerCertificates;
+pub(crate) use certificate::{LoadedCertificate, ServerCertificates};
 pub use descriptors::raise_file_limit;
 #[doc(hidden)]
 pub use entry::serve_simulated;

@@ -1,4 +1,4 @@
-//! Warnings of work that was begun and that nobody ends: index builds whose node was lost, and prepared transactions.
+//! Warnings of abandoned work: index builds whose node was lost, and prepared transactions.
 
 use crate::error::Result;
 use crate::node::NodeInner;

@@ -85,20 +85,24 @@ async fn a_forgotten_prepared_transaction_is_named_and_delays_no_warning() {
 
 #[tokio::test(start_paused = true)]
 async fn an_invalid_index_is_named_once_its_build_has_died() {
-    const BUILD: &str = "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS \"Half\" ON t (slow(a))";
+    const BUILD: &str = "CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS \"Half\" ON t (a)";
     let (world, node) = simulated_cluster(3).await;
-    let slow = "CREATE FUNCTION slow(a int) RETURNS int IMMUTABLE LANGUAGE plpgsql
-                AS $$ BEGIN PERFORM pg_sleep(1); RETURN a; END $$";
-    for sql in ["CREATE TABLE t AS SELECT generate_series(1, 10) AS a", slow] {
-        node.db().batch(sql).await.unwrap();
-    }
-    let (builder, runtime) = world.running(1).unwrap();
-    drop(runtime.spawn(async move { builder.db().execute(BUILD, ()).await }));
-    sleep(Duration::from_secs(4)).await;
-    let invalid = "SELECT count(*) FROM pg_index WHERE NOT indisvalid";
-    assert_eq!(node.db().query_one::<i64>(invalid, ()).await.unwrap(), 1);
-    assert_eq!(warning(&node, "index").await, None);
+    node.db().batch("CREATE TABLE t AS SELECT generate_series(1, 10) AS a").await.unwrap();
+    let count_invalid =
+        async || node.db().query_one::<i64>("SELECT count(*) FROM pg_index WHERE NOT indisvalid", ()).await.unwrap();
 
+    // Slow links stretch the build over several round trips, and the warning needs only one.
+    [1, 3].into_iter().for_each(|to| world.network().set(2, to, |link| link.slow = Duration::from_millis(200)));
+    let (builder, runtime) = world.running(1).unwrap();
+    let build = runtime.spawn(async move { builder.db().execute(BUILD, ()).await });
+    while count_invalid().await == 0 {
+        assert!(!build.is_finished());
+        sleep(Duration::from_millis(20)).await;
+    }
+    assert_eq!(warning(&node, "index").await, None);
+    assert_eq!(count_invalid().await, 1);
+
+    world.network().heal();
     world.crash(1).await;
     world.start(1).await.unwrap();
     sleep(Duration::from_secs(10)).await;
