@@ -10,13 +10,27 @@ use std::time::Duration;
 
 const DISK_FULL: &str = "53100";
 const CREATE: &str = "CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, line bytea)";
-/// 800 kB that do not compress.
+/// 200 kB that do not compress.
 const INSERT: &str = "INSERT INTO t (line) SELECT decode(string_agg(md5(random()::text), ''), 'hex')
-    FROM generate_series(0, 49999) g GROUP BY g / 250";
+    FROM generate_series(0, 12499) g GROUP BY g / 250";
 
 async fn connect(server: &Server) -> Box<dyn Connection> {
     server.answers().await;
     postgres(vec![server.url()]).connect(0).await.unwrap()
+}
+
+/// Returns the number of rows that have fitted.
+async fn insert_until_refused(connection: &mut dyn Connection, server: &Server) -> i64 {
+    let mut rows = 0;
+    loop {
+        match connection.batch(INSERT).await {
+            Ok(()) => rows += 50,
+            Err(error) => {
+                assert!(error.sqlstate == DISK_FULL, "{error}\n{}", server.log());
+                return rows;
+            }
+        }
+    }
 }
 
 #[tokio::test]
@@ -29,14 +43,7 @@ async fn a_server_refuses_rows_starts_without_a_free_byte_and_resumes_after_a_dr
     let mut connection = connect(&server).await;
     connection.batch(CREATE).await.unwrap();
     connection.batch("CREATE TABLE kept (id int)").await.unwrap();
-    let mut rows = 0;
-    let refusal = loop {
-        match connection.batch(INSERT).await {
-            Ok(()) => rows += 200,
-            Err(error) => break error,
-        }
-    };
-    assert_eq!(refusal.sqlstate, DISK_FULL, "{}", server.log());
+    let rows = insert_until_refused(connection.as_mut(), &server).await;
     assert!(rows >= 3_000, "only {rows} rows have fitted");
 
     server.kill();
@@ -44,7 +51,8 @@ async fn a_server_refuses_rows_starts_without_a_free_byte_and_resumes_after_a_dr
     server.start(None);
     let mut connection = connect(&server).await;
     assert_eq!(connection.query("SELECT count(*) FROM t").await.unwrap()[0][0].int(), rows);
-    assert_eq!(connection.batch(INSERT).await.unwrap_err().sqlstate, DISK_FULL);
+    // The start may have freed some files of the log.
+    insert_until_refused(connection.as_mut(), &server).await;
 
     connection.batch("DROP TABLE t").await.unwrap();
     connection.batch("SELECT quorate.set_cluster_setting('retention', '20s')").await.unwrap();
@@ -71,6 +79,6 @@ fn the_shell_refuses_rows_and_opens_without_a_free_byte() {
     let refused = shell(INSERT);
     assert_eq!(refused.code, 10);
     assert!(refused.err.contains("The disk of node 1 is full"), "{}", refused.err);
-    assert!(shell("SELECT count(*) FROM t").out.contains("200"));
+    assert!(shell("SELECT count(*) FROM t").out.contains("50"));
     assert_eq!(shell("DROP TABLE t").code, 0);
 }
