@@ -120,7 +120,9 @@ async fn old_transactions_give_way_to_the_disk_of_another_node() {
     world.disk(2).enlarge();
     churn(&db, 3).await;
     for (session, next) in old {
-        assert!(session.batch(next).await.unwrap_err().is(SqlState::SNAPSHOT_TOO_OLD), "{next}");
+        let error = session.batch(next).await.unwrap_err();
+        assert!(error.is(SqlState::SNAPSHOT_TOO_OLD), "{next}: {error}");
+        assert!(error.hint().unwrap().contains("a disk is almost full"), "{next}");
         session.batch(&format!("ROLLBACK; {READ}")).await.unwrap();
     }
     assert_eq!(db.query_one::<i64>("SELECT count(*) FROM t", ()).await.unwrap(), 3);

@@ -9,7 +9,7 @@ use crate::error::{Error, SqlState};
 use crate::session::Session;
 use crate::session::transaction::begin::{BeginPurpose, StartMode};
 use crate::session::transaction::newer_catalog::{CatalogAdvanceOutcome, is_unknown_name};
-use crate::session::transaction::retry_hint::with_retry_hint;
+use crate::session::transaction::retry_hint::{with_lost_history_hint, with_retry_hint};
 use crate::sql::types::Value;
 use quorate_net::Backoff;
 use quorate_net::runtime::box_in_place;
@@ -241,7 +241,17 @@ impl Session {
         {
             other = watch.run(Box::pin(txn.acquire_postponed_locks())).await.err();
         }
-        with_retry_hint(self.gateway.client_facing_error(other.unwrap_or(error)), self.is_already_read_committed())
+        let mut error = self.gateway.client_facing_error(other.unwrap_or(error));
+        if error.is(SqlState::SNAPSHOT_TOO_OLD) && self.has_lost_history() {
+            error = with_lost_history_hint(error);
+        }
+        with_retry_hint(error, self.is_already_read_committed())
+    }
+
+    /// Whether the open transaction has given way to a disk that ran short.
+    fn has_lost_history(&self) -> bool {
+        let readers = self.gateway.client.history_readers();
+        readers.iter().any(|reader| reader.is_lost && reader.session == Some(self.process_id))
     }
 
     /// Decides whether an attempt that failed is made again, and brings the transaction into the state for it.

@@ -1,6 +1,7 @@
 //! The commit of a block's transaction, once all that may refuse it has run, and the announcements that follow it.
 
 use super::commit_trace::LastCommit;
+use super::retry_hint::with_lost_history_hint;
 use crate::error::Error;
 use crate::session::Session;
 use crate::session::outage::{OutageWatch, with_handover_detail};
@@ -66,7 +67,7 @@ impl Session {
         };
         let error = match awaited {
             Ok(Ok(committed)) => return Ok(committed),
-            Ok(Err(error)) => self.gateway.client_facing_error(error.into()),
+            Ok(Err(error)) => with_lost_history_hint(self.gateway.client_facing_error(error.into())),
             Err(reason) => {
                 commit.finish_in_background(&self.gateway.client, &self.state.keeper);
                 // Without writes, there is no outcome to be unknown.

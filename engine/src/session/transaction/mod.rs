@@ -15,7 +15,7 @@
 //! | `newer_catalog.rs` | finds objects that are newer than the snapshot |
 //! | `commit.rs` | awaits the commit, or leaves it to a task during an outage |
 //! | `announce.rs` | tells other nodes of a changed catalog |
-//! | `retry_hint.rs` | the hint of 40001 |
+//! | `retry_hint.rs` | the hints of 40001 and 72000 |
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
 //! | `commit_trace.rs` | SHOW COMMIT TRACE |
 

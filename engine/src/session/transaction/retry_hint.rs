@@ -1,4 +1,4 @@
-//! The hint of 40001, which depends on the session's isolation level.
+//! The hint of 40001, which depends on the session's isolation level, and that of 72000.
 
 use crate::error::{Error, SqlState};
 use crate::session::Session;
@@ -25,4 +25,14 @@ pub(in crate::session) fn with_retry_hint(error: Error, has_read_committed: bool
         true => error.with_hint(format!("{RETRY_HINT} {READ_COMMITTED_HINT}")),
         false => error,
     }
+}
+
+/// Gives an error 72000 the hint for a transaction that has lost its history. Others stay as they are.
+pub(in crate::session) fn with_lost_history_hint(error: Error) -> Error {
+    if !error.is(SqlState::SNAPSHOT_TOO_OLD) {
+        return error;
+    }
+    error.with_hint(
+        "Run the transaction again. One that is older than the retention loses its history when a disk is almost full.",
+    )
 }
