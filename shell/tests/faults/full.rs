@@ -37,16 +37,19 @@ async fn insert_until_refused(connection: &mut dyn Connection, server: &Server) 
 #[ignore = "needs root: .ci/run runs it"]
 async fn a_server_refuses_rows_starts_without_a_free_byte_and_resumes_after_a_drop() {
     let root = tempfile::tempdir().unwrap();
-    let Some(mount) = Mount::tmpfs(root.path().join("disk"), "32m") else { return };
+    let Some(mount) = Mount::tmpfs(root.path().join("disk"), "96m") else { return };
+    // Another file shortens the test.
+    std::fs::write(mount.at.join("other"), vec![0; 72 << 20]).unwrap();
     let mut server = Server::new(mount.at.join("n1"), LOOPBACK);
     server.start(None);
     let mut connection = connect(&server).await;
     connection.batch(CREATE).await.unwrap();
     connection.batch("CREATE TABLE kept (id int)").await.unwrap();
     let rows = insert_until_refused(connection.as_mut(), &server).await;
-    assert!(rows >= 3_000, "only {rows} rows have fitted");
+    assert!(rows >= 1_000, "only {rows} rows have fitted");
 
-    server.kill();
+    server.signal("TERM");
+    assert!(server.ends().await.success(), "{}", server.log());
     fill(&mount.at.join("filler"));
     server.start(None);
     let mut connection = connect(&server).await;
