@@ -411,8 +411,8 @@ impl<'a> SeriesWriter<'a> {
     }
 }
 
-/// The date of a backup of the state at `time`, which follows one dated `before`. Dates do not fall, except from one that
-/// a wrong clock has put into the future: that would pass to all backups until it has come.
+/// The date of a backup of the state at `time`, which follows one dated `before`. Dates do not fall, except from one
+/// that a wrong clock has put into the future: that would pass to all backups until it has come.
 fn date_after(before: u64, time: u64, now: u64) -> u64 {
     if Duration::from_micros(before.saturating_sub(now)) > MAX_CLOCK_SKEW { time } else { time.max(before) }
 }

@@ -275,7 +275,7 @@ impl OracleClient {
         Ok((id > TxnId(0)).then_some(id))
     }
 
-    /// The state at a moment in the past. Before [`Feature::Outages`], an age is counted back from this node's wall clock.
+    /// The state at a moment in the past. Before [`Feature::Outages`], this node's wall clock measures the ages.
     #[crate::boxed]
     pub async fn state_at(&self, moment: PastMoment) -> Result<std::result::Result<PastState, UnknownTime>> {
         let caller = &self.shared.caller;

@@ -72,7 +72,7 @@ impl RangeService for PastService {
 }
 
 impl OracleService {
-    /// The state at a moment, if `newest` is the largest ID so far. `None` if the term is over or the log cannot be read.
+    /// The state at a moment, if `newest` is the largest ID so far. `None` if the term is over or a read fails.
     pub(super) fn state_at(
         &self,
         moment: PastMoment,

@@ -4,7 +4,7 @@
 //! than real time, whatever the wall clocks do, and an ID that is old in running time is really that old. Only a
 //! database that has never had a network adds the time for which it was closed, since brief processes must collect too.
 //!
-//! A [`ClockStep`] notes the offset to the wall clock, at a takeover and when the wall clock jumps by [`MIN_STEP_MICROS`].
+//! A [`ClockStep`] notes the offset to the wall clock, at a takeover and at a jump of [`MIN_STEP_MICROS`].
 //! Less than that is drift, which the running time follows by up to a thousandth of its own pace.
 //!
 //! The marks of releases before `Feature::Outages` have wall times. These are running times with an offset of zero, and
@@ -99,8 +99,8 @@ impl RunningClock {
         }
     }
 
-    /// The wall time at which the oracle last ran. If the clock was set back shortly before, it is the time before that,
-    /// or setting the clock right again would count as downtime.
+    /// The wall time at which the oracle last ran. If the clock was set back shortly before, it is the time before
+    /// that, or setting the clock right again would count as downtime.
     fn last_wall_time(&self) -> u64 {
         let end = self.latest.saturating_add_signed(self.offset());
         match self.steps.as_slice() {

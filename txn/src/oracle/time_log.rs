@@ -1,6 +1,7 @@
 //! The times of IDs in the oracle's log: the leader writes and prunes them, and looks up what its memory lacks.
 //!
-//! `time_samples.rs` says when marks are due, and `running_clock.rs` which times they have. `service.rs` lists the keys.
+//! `time_samples.rs` says when marks are due, and `running_clock.rs` which times they have.
+//! `service.rs` lists the keys.
 
 use super::marks::{self, MarksRequest, TimeMarks};
 use super::running_clock::{ClockStep, RunningClock, StoredTimes};

@@ -9,11 +9,12 @@
 //! |---|---|
 //! | the present stretch has | that moment of the present stretch |
 //! | one earlier stretch has | that moment of that stretch |
-//! | several earlier stretches have | the latest of those moments if they lie within the skew of clocks, and else nothing |
+//! | several earlier stretches have | the latest of those moments if they lie within the skew, and else nothing |
 //! | no stretch has | the moment of the gap; several gaps count like several stretches |
 //!
-//! An *excursion* is a run of stretches after which the clock has returned to its former offset. The clock was evidently
-//! wrong meanwhile. So such a stretch has its true times as well as those that the clock showed, and its commits get the true ones.
+//! An *excursion* is a run of stretches after which the clock has returned to its former offset. The clock was
+//! evidently wrong meanwhile. So such a stretch has its true times as well as those that the clock showed, and its
+//! commits get the true ones.
 //!
 //! An age is counted back from the present, and is never ambiguous. Gaps count towards it, except as far as the clock
 //! was set back later.
