@@ -136,9 +136,8 @@ struct OpenTransactionInfo {
 }
 
 impl OpenTransactionInfo {
-    /// A placeholder, which begins at 0, reads nothing.
     fn keeps_history(&self) -> bool {
-        self.lost_below.is_none() && self.age.0 > TxnId(0)
+        self.lost_below.is_none()
     }
 
     fn as_history_reader(&self) -> HistoryReader {
@@ -219,11 +218,10 @@ impl OpenTransactions {
         counted.map(|(_, working)| working.age.0).min()
     }
 
-    /// The transactions that read, oldest first.
+    /// All transactions, oldest first.
     pub fn history_readers(&self) -> Vec<HistoryReader> {
         let all = self.transactions.lock();
-        let reading = oldest_first(&all).filter(|working| working.age.0 > TxnId(0));
-        reading.map(OpenTransactionInfo::as_history_reader).take(MAX_REPORTED_ENTRIES).collect()
+        oldest_first(&all).map(OpenTransactionInfo::as_history_reader).take(MAX_REPORTED_ENTRIES).collect()
     }
 
     /// Takes their history from the transactions that began below `floor`, and returns those that still had it.

@@ -249,7 +249,7 @@ impl Session {
     }
 
     /// Whether the open transaction has given way to a disk that ran short.
-    fn has_lost_history(&self) -> bool {
+    pub(in crate::session) fn has_lost_history(&self) -> bool {
         let readers = self.gateway.client.history_readers();
         readers.iter().any(|reader| reader.is_lost && reader.session == Some(self.process_id))
     }

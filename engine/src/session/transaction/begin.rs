@@ -1,6 +1,7 @@
 //! The S of a statement: the first one begins the block's transaction, and each at READ COMMITTED moves it.
 
 use super::block::TransactionBlock;
+use super::retry_hint::with_lost_history_hint;
 use crate::error::{Error, SqlState};
 use crate::past::as_of_id;
 use crate::session::cancel::run_with_cancel_and_timeout;
@@ -177,6 +178,9 @@ impl Session {
         match &started {
             Ok(()) if self.block.as_ref().is_some_and(|block| block.explicit) => self.register_job(),
             Err(error) if error.is(SqlState::QUERY_CANCELED) => self.gateway.read_catalog_in_background(),
+            Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && self.has_lost_history() => {
+                return started.map_err(with_lost_history_hint);
+            }
             _ => {}
         }
         started
