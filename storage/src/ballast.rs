@@ -1,7 +1,7 @@
 //! The ballast: a file without content that keeps disk space from other programs, until the node needs it.
 //!
-//! The blocks are reserved and never written, so resizing it takes no time. A file system that cannot reserve blocks gets an empty
-//! file. Releases that do not know the file ignore it.
+//! The blocks are reserved and never written, so resizing it takes no time. A file system that cannot reserve blocks
+//! gets an empty file. Releases that do not know the file ignore it.
 
 use rustix::fs::{FallocateFlags, fallocate};
 use std::fs::{self, File};

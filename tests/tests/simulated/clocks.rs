@@ -238,7 +238,8 @@ async fn steps_are_written_only_once_the_version_allows_and_go_with_their_marks(
 #[tokio::test(start_paused = true)]
 async fn a_backup_with_a_wrong_date_falsifies_no_restore() {
     for offset in [30 * DAY, -30 * DAY] {
-        let (world, folder) = (form(1, NEWEST_VERSION).await, tempfile::tempdir().unwrap());
+        let world = form(1, NEWEST_VERSION).await;
+        let folder = tempfile::tempdir().unwrap();
         let db = node(&world, 0).db();
         db.batch(&format!("CREATE BACKUP STORE s URL '{}' SHARED", folder.path().display())).await.unwrap();
         db.batch("BACKUP INTO s").await.unwrap();

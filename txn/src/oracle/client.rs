@@ -288,7 +288,8 @@ impl OracleClient {
             return Ok(id.map(|id| PastState { id, time: Some(time) }).ok_or(UnknownTime::Forgotten));
         }
         // A task asks, for the reason that `send_unbatched` gives.
-        let (client, (sender, answer)) = (self.clone(), oneshot::channel());
+        let client = self.clone();
+        let (sender, answer) = oneshot::channel();
         caller.tasks().spawn(async move { drop(sender.send(client.ask_for_state(moment).await)) });
         self.await_answer(answer).await
     }

@@ -127,7 +127,8 @@ impl OracleService {
         burst: Option<u64>,
         retention: Duration,
     ) {
-        let (tasks, service) = (&self.shared.peers.tasks, self.clone());
+        let tasks = &self.shared.peers.tasks;
+        let service = self.clone();
         tasks.spawn(async move {
             let mut pruned = Vec::new();
             if let Some((now, _)) = opening {
@@ -143,7 +144,8 @@ impl OracleService {
 
     /// Writes the closings after each spacing, until the burst that is due to end at `end` is over.
     async fn write_marks_during_burst(self, term: u64, end: u64, retention: Duration) {
-        let (peers, mut next) = (&self.shared.peers, Some(end));
+        let peers = &self.shared.peers;
+        let mut next = Some(end);
         while let Some(end) = next.take() {
             peers.runtime.sleep(time_samples::closing_mark_spacing(retention)).await;
             let Some(closings) = self.with_served_term(term, |ServedTerm { past, machine, clock, .. }| {
@@ -242,7 +244,8 @@ impl OracleService {
         let stored = match recent.first() {
             Some((_, id)) if *id <= request.after => None,
             first => {
-                let (from, to) = (self.last_time_of(request.after, &failed), first.map_or(u64::MAX, |first| first.0));
+                let from = self.last_time_of(request.after, &failed);
+                let to = first.map_or(u64::MAX, |first| first.0);
                 Some(self.stored_marks(from, to, &failed))
             }
         };
@@ -261,7 +264,8 @@ impl OracleService {
 
     /// The time of the last sample in the log that is not above `id`, by bisection; 0 if there is none.
     fn last_time_of(&self, id: TxnId, failed: &Cell<bool>) -> u64 {
-        let (mut low, mut high) = (0, u64::MAX);
+        let mut low = 0;
+        let mut high = u64::MAX;
         while high - low > 1 {
             let middle = low + (high - low) / 2;
             match self.stored_marks(middle, high, failed).next() {
@@ -278,7 +282,8 @@ impl OracleService {
             Ok(id) => return Some(id),
             Err(oldest) => oldest,
         };
-        let (first, end) = (sample_key(0), prefix_end(&SAMPLE_PREFIX));
+        let first = sample_key(0);
+        let end = prefix_end(&SAMPLE_PREFIX);
         let split = sample_key(time.saturating_add(1));
         let engine = &self.shared.engine;
         let mut before = engine.scan_reverse(Keyspace::Data, &Span::new(first, split.clone()));

@@ -230,7 +230,9 @@ impl BackupChain {
     /// The time from which backups are needed to restore the last `keep` microseconds for which the series was written.
     /// The time between two points counts up to `max_pause`; more than that is an outage, or a jump of the clock.
     pub fn window_start(&self, now: u64, keep: u64, max_pause: u64) -> u64 {
-        let (mut since, mut later, mut left) = (now.saturating_sub(keep), now, keep);
+        let mut since = now.saturating_sub(keep);
+        let mut later = now;
+        let mut left = keep;
         for link in self.links.iter().rev() {
             let pause = later.saturating_sub(link.time).min(max_pause);
             if left <= pause {

@@ -102,7 +102,8 @@ pub(super) fn no_quorum_page(node: Option<&Node>, login: &ConsoleLogin) -> Marku
     let Some(report) = node.outage_report() else {
         return status_banner("warn", "No answer in time. The queries of this page took too long; it tries again.");
     };
-    let (all, up) = (report.outage.members.len(), report.live_nodes());
+    let all = report.outage.members.len();
+    let up = report.live_nodes();
     let advice = if report.lost_data.is_empty() {
         "Nothing that was committed is lost: start the missing nodes"
     } else {

@@ -122,7 +122,8 @@ impl fmt::Display for OutageReport {
 impl NodeInner {
     /// The report, if a member is silent or has lost data.
     pub(in crate::node) fn find_outage(&self) -> Option<OutageReport> {
-        let (connected, intact) = (self.connected_nodes(), self.connected_intact_nodes());
+        let connected = self.connected_nodes();
+        let intact = self.connected_intact_nodes();
         let addresses = self.members.addresses();
         let has_lost_data = self.gate.forgotten.is_some();
         if !has_lost_data && addresses.keys().all(|node| intact.contains(node)) {

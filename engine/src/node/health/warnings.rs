@@ -1,7 +1,7 @@
 //! The rows of `quorate.warnings`: conditions that need an operator although the cluster serves. `cluster status` prints them.
 //!
-//! The checks run side by side. One that fails or waits, as behind a prepared transaction, gives a warning of its own and
-//! hides no other.
+//! The checks run side by side. One that fails or waits, as behind a prepared transaction, gives a warning of its own
+//! and hides no other.
 
 use super::machines::MachineState;
 use crate::error::Result;

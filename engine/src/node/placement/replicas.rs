@@ -15,10 +15,10 @@
 //!   nodes are uneven, and every move would overshoot   halve a range
 //! ```
 //! A replica's placement is worse the more failure domains it shares with the others and, next, if its disk is short of
-//! space, and the fuller its node is. Moves go only to disks that stay above the low level, so when all are low, nothing
-//! moves. A repair prefers such a disk, but takes any.
-//! Large ranges are balanced by bytes and small ones by count, separately, so that neither hides the other. A warm range, and the
-//! replica at a range's home, stay where the balance of load has put them (`balance.rs`), unless a node is too full (`space.rs`).
+//! space, and the fuller its node is. Moves go only to disks that stay above the low level, so when all are low,
+//! nothing moves. A repair prefers such a disk, but takes any. Large ranges are balanced by bytes and small ones by
+//! count, separately, so that neither hides the other. A warm range, and the replica at a range's home, stay where the
+//! balance of load has put them (`balance.rs`), unless a node is too full (`space.rs`).
 //!
 //! Invariant: a move lowers the overlap of domains, or keeps it and relieves a short disk or lowers the sum of the
 //! squared loads. No move makes a disk short. So moves end.

@@ -83,7 +83,8 @@ pub(super) async fn await_or_report_outage(
         },
         report = unavailable => report,
     };
-    let (nodes, live) = (report.outage.members.len(), report.live_nodes());
+    let nodes = report.outage.members.len();
+    let live = report.live_nodes();
     let text = format!("Not available. {live} of {nodes} nodes are up. {report} {}", report.advice());
     match (what, what.query_args().format) {
         (OnlineSubcommand::Nodes(_), format) => {

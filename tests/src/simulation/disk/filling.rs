@@ -1,7 +1,7 @@
 //! The fault `filling`: all disks get a capacity that is nearly used, and a client inserts rows until it is refused.
 //!
-//! No disk may run out of space meanwhile, and reads and DROP must not be refused. The rows go into a database apart from
-//! the workload's, whose own writes are refused too. In the end the disks are enlarged.
+//! No disk may run out of space meanwhile, and reads and DROP must not be refused. The rows go into a database apart
+//! from the workload's, whose own writes are refused too. In the end the disks are enlarged.
 
 use crate::simulation::fault::Fault;
 use crate::simulation::world::World;

@@ -280,7 +280,8 @@ impl SessionLocks {
 
     /// Releases the locks that have no claim left. A lock that is dropped releases itself.
     async fn release_unclaimed(&self) {
-        let (mut with_rows, mut volatile) = (Vec::new(), Vec::new());
+        let mut with_rows = Vec::new();
+        let mut volatile = Vec::new();
         for (name, kept) in self.0.state.lock().names.extract_if(.., |_, kept| kept.claimed_mode().is_none()) {
             match kept.lasting {
                 Some(row) => with_rows.push((name, row, kept.hold)),
