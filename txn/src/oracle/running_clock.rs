@@ -1,6 +1,6 @@
 //! The *running time* of the oracle: the time of the last stored mark, plus the monotonic time of the leader.
 //!
-//! It begins at the wall time of the first leader, and stands still while nobody leads. So it never advances faster
+//! It begins at the wall time of the first leader, and stands still without a leader. So it never advances faster
 //! than real time, whatever the wall clocks do, and an ID that is old in running time is really that old. Only a
 //! database that has never had a network adds the time for which it was closed, since brief processes must collect too.
 //!

@@ -28,9 +28,7 @@ pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
         "warnings" => {
             let layout = ClusterTableColumns::of("warnings");
             let row = |it: ClusterWarning| layout.row([("kind", text(it.kind)), ("message", text(it.message))]);
-            // These name objects of databases to which the role may have no access.
-            let is_visible = |it: &ClusterWarning| it.kind != "index" || viewer.actor.can_see_other_sessions();
-            Ok(cluster.warnings().await?.into_iter().filter(is_visible).map(row).collect())
+            Ok(cluster.warnings().await?.into_iter().map(row).collect())
         }
         "join_tokens" => token_rows(cluster).await,
         "locks" => {

@@ -2,6 +2,7 @@
 
 use crate::support::simulated_cluster;
 use quorate::Node;
+use quorate::error::SqlState;
 use quorate::node::{Health, StatusWarnings, Voters};
 use quorate_exec::cluster::TrustPolicy::{Always, AsTheCluster, Never};
 use quorate_net::codec;
@@ -111,7 +112,8 @@ async fn an_invalid_index_is_named_once_its_build_has_died() {
     node.db().batch("CREATE ROLE app").await.unwrap();
     let as_app = node.db().session().await.unwrap();
     as_app.batch("SET ROLE app").await.unwrap();
-    assert_eq!(as_app.query_one::<i64>("SELECT count(*) FROM quorate.warnings", ()).await.unwrap(), 0);
+    let denied = as_app.batch("SELECT * FROM quorate.warnings").await.unwrap_err();
+    assert!(denied.is(SqlState::INSUFFICIENT_PRIVILEGE), "{denied}");
     node.db().execute(BUILD, ()).await.unwrap();
     assert_eq!(warning(&node, "index").await, None);
     world.end().await;
