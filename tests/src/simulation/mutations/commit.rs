@@ -16,7 +16,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "superseded-unasked",
         what: "an attempt on path FAST is superseded because of silence",
-        finder: BugDetector::Seed { workload: "bank", seed: 27, within: Some(200) },
+        finder: BugDetector::Seed { workload: "bank", seed: 30, within: Some(200) },
     },
     Mutation {
         name: "token-open",
@@ -86,7 +86,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "fast-aborted-unasked",
         what: "a coordinator of one-round commit that misses a vote aborts without asking the registers",
-        finder: BugDetector::Seed { workload: "bank", seed: 27, within: Some(200) },
+        finder: BugDetector::Seed { workload: "bank", seed: 30, within: Some(200) },
     },
     Mutation {
         name: "fast-decided-without-all",

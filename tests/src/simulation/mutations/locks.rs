@@ -6,7 +6,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "locks-lost-at-hand-over",
         what: "locks are lost when a leadership is handed over, and their transactions commit",
-        finder: BugDetector::Seed { workload: "mutex", seed: 6, within: Some(200) },
+        finder: BugDetector::Seed { workload: "mutex", seed: 8, within: Some(200) },
     },
     Mutation {
         name: "locks-lost-at-split",
@@ -106,7 +106,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "waits-of-others-unseen",
         what: "deadlocks over several nodes are not found",
-        finder: BugDetector::Seed { workload: "bank", seed: 80478, within: Some(200) },
+        finder: BugDetector::Seed { workload: "bank", seed: 80499, within: Some(200) },
     },
     Mutation {
         name: "late-locks",
@@ -116,6 +116,6 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "lock-unrefreshed",
         what: "a lock that is granted on a newer state moves S there, whatever was read before",
-        finder: BugDetector::Seed { workload: "skew", seed: 47, within: Some(200) },
+        finder: BugDetector::Seed { workload: "skew", seed: 61, within: Some(200) },
     },
 ];

@@ -6,7 +6,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "inverted-unready-unwritten",
         what: "writers leave out an inverted index that is being built",
-        finder: BugDetector::Seed { workload: "search", seed: 6, within: None },
+        finder: BugDetector::Seed { workload: "search", seed: 7, within: None },
     },
     Mutation {
         name: "deferred-key-unread",
@@ -31,7 +31,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "catalog-unchecked",
         what: "what was planned before a change of the catalog is committed after it",
-        finder: BugDetector::Seed { workload: "schema", seed: 70, within: Some(200) },
+        finder: BugDetector::Seed { workload: "schema", seed: 74, within: Some(200) },
     },
     Mutation {
         name: "change-awaits-nobody",
