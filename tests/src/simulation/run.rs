@@ -85,7 +85,7 @@ impl RunPlan {
     #[must_use]
     pub fn of(seed: u64, workload: &'static str, nodes: usize, steps: u64, kinds: &[FaultKind]) -> RunPlan {
         let mut faults = fault::plan(seed, kinds, FAULT_PERIOD);
-        // A few of its pages exceed the reserve of a simulated disk, and their range may have only one full voter.
+        // The pages that its clients write at once exceed the reserve of a simulated disk.
         faults.retain(|fault| fault.kind != FaultKind::Filling || workload != "large");
         let protocols: &[&str] = if kinds == FaultKind::FIRST { &["three_phase"] } else { &PROTOCOLS };
         let think = Duration::from_millis(300);

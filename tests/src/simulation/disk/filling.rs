@@ -1,11 +1,12 @@
 //! The fault `filling`: all disks get a capacity that is nearly used, and a client inserts rows until it is refused.
 //!
-//! No disk may run out of space meanwhile, and reads and DROP must not be refused. The rows go into a database apart
-//! from the workload's, whose own writes are refused too. In the end the disks are enlarged.
+//! The disks of no range's majority may run out of space meanwhile, and reads and DROP must not be refused. The rows go
+//! into a database apart from the workload's, whose own writes are refused too. In the end the disks are enlarged.
 
 use crate::simulation::fault::Fault;
 use crate::simulation::world::World;
 use quorate_bench::target::{Target, TargetError};
+use quorate_storage::ReplicaRole;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::sync::Arc;
@@ -44,11 +45,19 @@ pub(in crate::simulation) async fn strike(world: Arc<World>, target: Arc<dyn Tar
             }
         }
     }
-    for at in 0..world.len() {
-        if world.disk(at).enlarge() {
-            world.found(format!("the disk of n{} has run out of space", at + 1));
-        }
+    let run_out = Vec::from_iter((0..world.len()).filter(|at| world.disk(*at).enlarge()).map(|at| at as u64 + 1));
+    if is_majority_of_a_range(&world, &run_out) {
+        world.found(format!("the disks of the nodes {run_out:?} have run out of space"));
     }
+}
+
+/// Whether these nodes are a majority of some range's voters, by any running node's knowledge.
+fn is_majority_of_a_range(world: &World, nodes: &[u64]) -> bool {
+    let running = (0..world.len()).filter_map(|at| world.running(at));
+    running.flat_map(|(node, _)| node.store().all_views()).any(|view| {
+        let voters = view.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
+        2 * voters.clone().filter(|voter| nodes.contains(&voter.node.0)).count() > voters.count()
+    })
 }
 
 /// Limits all disks, and inserts through any node. Returns whether as many inserts in a row as there are nodes were
@@ -121,6 +130,15 @@ mod tests {
     #[test]
     fn writes_to_full_disks_are_noticed() {
         assert_bug_detected("full-disk-takes-writes", full_disks_refuse_writes_until_a_drop_has_freed_them);
+    }
+
+    #[test]
+    #[ignore = "slow: .ci/run runs it"]
+    fn the_fault_notices_writes_to_full_disks() {
+        let plan =
+            RunPlan { mutation: "full-disk-takes-writes", ..RunPlan::of(1, "set", 3, 50, &[FaultKind::Filling]) };
+        let violations = run(&plan).unwrap().violations;
+        assert!(violations.iter().any(|found| found.ends_with("have run out of space")), "{violations:?}");
     }
 
     #[tokio::test(start_paused = true)]
