@@ -52,7 +52,9 @@ impl NamedLockDependencies {
         let mut all = self.holdings.clone();
         if let Some(locks) = self.commit.as_ref().and_then(|commit| commit.locks_at_handover.get()) {
             all.extend_from_slice(locks);
-        } else if let Some(keeper) = self.keeper.as_ref().filter(|_| !planted("named-locks-unasked")) {
+        } else if let Some(keeper) = &self.keeper
+            && !planted("named-locks-unasked")
+        {
             keeper.collect_held_locks(&mut all);
         }
         all
