@@ -17,7 +17,7 @@
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
 //!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps, Progress
-//!   7         0.6.0 and later       IndexOids, Outages
+//!   7         0.6.0 and later       IndexOids, Outages, AccessControls
 //! ```
 //! The node finds out what the cluster has reached, and keeps older nodes out of it
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
@@ -147,6 +147,8 @@ pub enum Feature {
     /// Probes with the free space and wall clock of a node, the oracle's steps of the wall clock, and gateways that
     /// announce the end of their old transactions.
     Outages,
+    /// Access rules in the format of `pg_hba.conf`, and the cluster settings of the audit log.
+    AccessControls,
 }
 
 impl Feature {
@@ -200,7 +202,7 @@ impl Feature {
             | Feature::StatisticsObjects
             | Feature::RowStamps
             | Feature::Progress => 6,
-            Feature::IndexOids | Feature::Outages => 7,
+            Feature::IndexOids | Feature::Outages | Feature::AccessControls => 7,
         }
     }
 }
