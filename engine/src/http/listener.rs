@@ -194,7 +194,7 @@ async fn accept_all(socket: TcpListener, site: Arc<HttpListenerState>) -> Infall
         match socket.accept().await {
             Ok((stream, from)) => {
                 let close = stop.child_token();
-                let served = serve(stream, from, site.clone(), slots.take(close.clone()));
+                let served = serve(stream, from, site.clone(), slots.take(from.ip(), close.clone()));
                 let served = allow_thread_handover(close.run_until_cancelled_owned(served));
                 drop(site.runtime.spawn(site.runtime.offload_after(LONG_WORK_THRESHOLD, served)));
                 // Yield before the next accept, so that the new connection reads its request and a closed one frees its

@@ -1,8 +1,11 @@
 //! The open connections of a listener. A new one never waits for room: the one that has been silent longest is closed for it,
-//! so that idle or slow clients cannot keep health checks out.
+//! so that idle or slow clients cannot keep health checks out. The connections of a crowd from one address go first, so
+//! that it cannot push out a login that waits in the throttle.
 
+use crate::server::MAX_UNCROWDED_CONNECTIONS;
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
@@ -21,6 +24,7 @@ struct OpenConnections {
 }
 
 struct ConnectionEntry {
+    from: IpAddr,
     used: u64,
     /// A request is being answered.
     is_busy: bool,
@@ -35,19 +39,22 @@ pub(super) struct ConnectionSlot {
 
 impl ConnectionSlots {
     /// A slot for a new connection; `close` is cancelled when the slot is needed for another.
-    pub(super) fn take(&self, close: CancellationToken) -> ConnectionSlot {
+    pub(super) fn take(&self, from: IpAddr, close: CancellationToken) -> ConnectionSlot {
         let mut open = self.0.lock();
         if open.by_id.len() >= MAX_CONNECTIONS {
             // Busy connections are spared only while they are few, or they would leave a new one no time for its request.
             let spares_busy = open.by_id.values().filter(|entry| entry.is_busy).count() <= MAX_CONNECTIONS / 2;
-            let oldest = open.by_id.iter().min_by_key(|(_, entry)| (spares_busy && entry.is_busy, entry.used));
+            let count = |from| open.by_id.values().filter(|entry| entry.from == from).count();
+            let oldest = open.by_id.iter().min_by_key(|(_, entry)| {
+                (count(entry.from) <= MAX_UNCROWDED_CONNECTIONS, spares_busy && entry.is_busy, entry.used)
+            });
             if let Some(entry) = oldest.map(|(id, _)| *id).and_then(|id| open.by_id.remove(&id)) {
                 entry.close.cancel();
             }
         }
         open.clock += 1;
         let id = open.clock;
-        open.by_id.insert(id, ConnectionEntry { used: id, is_busy: false, close });
+        open.by_id.insert(id, ConnectionEntry { from, used: id, is_busy: false, close });
         ConnectionSlot { slots: self.clone(), id }
     }
 }

@@ -5,7 +5,6 @@
 //!                     which no client had come before, and after 30 of its 90 days
 //!   the operator's    two files, looked at again when clients come, at most once a second
 //! ```
-//! Clients show no certificates: those of the cluster are for nodes.
 //!
 //! Invariant: a certificate that cannot be replaced stays in use, and the reason is logged once.
 
@@ -18,7 +17,9 @@ use quorate_pgclient::channel_binding_hash;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::NoServerSessionStorage;
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoClientAuth, NoServerSessionStorage, ResolvesServerCert};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::Path;
@@ -30,7 +31,7 @@ use tokio_rustls::TlsAcceptor;
 /// The protocol's name in TLS (ALPN).
 pub(super) const ALPN_PROTOCOL: &[u8] = b"postgresql";
 /// How often the operator's files are checked.
-const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a failed replacement of the cluster's certificate is retried.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
 /// Maximum addresses of this machine in a certificate; they are unbounded if whole networks are routed to it.
@@ -166,7 +167,7 @@ impl ServerCertificates {
         files: &CertificateFiles,
         former: Option<Arc<LoadedCertificate>>,
     ) -> Result<Arc<LoadedCertificate>> {
-        let (certificate_pem, key_pem) = (text(&files.certificate).await?, text(&files.key).await?);
+        let (certificate_pem, key_pem) = (read_pem_file(&files.certificate).await?, read_pem_file(&files.key).await?);
         let same = |former: &Arc<LoadedCertificate>| {
             former.from.certificate_pem == certificate_pem && former.from.key_pem == key_pem
         };
@@ -206,14 +207,16 @@ impl LoadedCertificate {
     }
 }
 
-async fn text(path: &Path) -> Result<String> {
+pub(super) async fn read_pem_file(path: &Path) -> Result<String> {
     let failed = |error| Error::of_kind(ErrorKind::Config, format!("cannot read {}: {error}", path.display()));
     tokio::fs::read_to_string(path).await.map_err(failed)
 }
 
 impl LoadedCertificate {
     fn new(from: ServerCertificate, addresses: BTreeSet<IpAddr>) -> Result<LoadedCertificate> {
-        let config = build_tls_config(&from).map_err(|error| Error::of_kind(ErrorKind::Config, error.to_string()))?;
+        let config = certified_key(&from)
+            .and_then(|key| Ok(build_tls_config(Arc::new(SingleCertAndKey::from(key)), Arc::new(NoClientAuth))?));
+        let config = config.map_err(|error| Error::of_kind(ErrorKind::Config, error.to_string()))?;
         let own = CertificateDer::from_pem_slice(from.certificate_pem.as_bytes());
         let binding = own.ok().and_then(|own| channel_binding_hash(&own));
         if binding.is_none() {
@@ -223,20 +226,27 @@ impl LoadedCertificate {
     }
 }
 
-/// TLS 1.2 and 1.3, without resumption: every connection costs the same, and none depends on an older one.
-fn build_tls_config(
+fn certified_key(
     from: &ServerCertificate,
-) -> std::result::Result<ServerConfig, Box<dyn std::error::Error + Send + Sync>> {
+) -> std::result::Result<CertifiedKey, Box<dyn std::error::Error + Send + Sync>> {
     let chain =
         CertificateDer::pem_slice_iter(from.certificate_pem.as_bytes()).collect::<std::result::Result<Vec<_>, _>>()?;
     if chain.is_empty() {
         return Err("there is no certificate".into());
     }
     let key = PrivateKeyDer::from_pem_slice(from.key_pem.as_bytes())?;
+    Ok(CertifiedKey::from_der(chain, key, &rustls::crypto::ring::default_provider())?)
+}
+
+/// TLS 1.2 and 1.3, without resumption: every connection costs the same, and none depends on an older one.
+pub(super) fn build_tls_config(
+    certificate: Arc<dyn ResolvesServerCert>,
+    clients: Arc<dyn ClientCertVerifier>,
+) -> std::result::Result<ServerConfig, rustls::Error> {
     // Named explicitly, because a process that links two providers has no default.
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
-    let mut config = builder.with_no_client_auth().with_single_cert(chain, key)?;
+    let mut config = builder.with_client_cert_verifier(clients).with_cert_resolver(certificate);
     config.alpn_protocols = vec![ALPN_PROTOCOL.to_vec()];
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;

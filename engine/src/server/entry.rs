@@ -1,15 +1,16 @@
 //! From a socket to a session: the startup request, authentication, and connection limits.
 //!
 //! ```text
-//!                        on this machine              elsewhere
-//!    loopback listener    admitted, unless passwords   cannot connect
-//!                         are required
-//!   other listener       password                     TLS and password
+//!                       on this machine                           elsewhere
+//!   loopback listener   admitted, unless passwords are required   cannot connect
+//!   other listener      password                                  TLS and password
+//!   through a balancer  TLS and password                          TLS and password
 //! ```
 //! A pooler or a tunnel makes every client look local, so a listener that others can reach admits none without a
 //! password.
 
-use super::certificate::{LoadedCertificate, ServerCertificates};
+use super::certificate::ServerCertificates;
+use super::client_certificate::ClientAuthorities;
 use super::connection::{ClientConnection, send_fatal_error};
 use super::descriptors::FdClientAllowance;
 use super::disconnect::{ConnectionResult, Disconnect};
@@ -17,16 +18,19 @@ use super::input::MessageReader;
 use super::options::ServerOptions;
 use super::output::MessageWriter;
 use super::password::{PasswordAuthenticator, UnverifiedLogin};
+use super::pending::{PendingLogin, PendingLogins};
+use super::proxy::Network;
 use super::registry::{ConnectionRegistry, RegistrationGuard};
 use super::socket::split;
-use super::startup::{ConnectionPurpose, NewClient, StartupParameters};
+use super::startup::{ClientOrigin, ConnectionPurpose, NewClient, StartupParameters};
 use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session, StartupParams};
 use quorate_exec::cluster::TrustPolicy;
 use quorate_exec::monitor::ClientPeer;
 use quorate_exec::settings::SettingUnit;
 use socket2::{SockRef, TcpKeepalive};
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr};
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
@@ -35,17 +39,20 @@ use tokio::time::Instant;
 /// How long a client may be silent before TCP keep-alive probes begin: up to nine, at a sixth of this interval.
 const TCP_KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
 
-/// The end of a connection that has no address.
-const UNSPECIFIED_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0);
-
 /// The state needed to admit clients.
 pub(super) struct ClientAdmission {
     pub(super) gateway: Arc<Gateway>,
     pub(super) options: ServerOptions,
     pub(super) registry: Arc<ConnectionRegistry>,
+    pub(super) pending: PendingLogins,
     /// None if there is no TLS.
     pub(super) certificates: Option<ServerCertificates>,
+    /// None if clients are not asked for certificates.
+    pub(super) authorities: Option<ClientAuthorities>,
+    /// The networks from which the PROXY protocol is accepted.
+    pub(super) balancers: Vec<Network>,
     pub(super) passwords: PasswordAuthenticator,
+    /// The trust in clients that come through no load balancer.
     pub(super) trust: TrustPolicy,
     /// The address that the listener is bound to.
     pub(super) address: IpAddr,
@@ -53,10 +60,8 @@ pub(super) struct ClientAdmission {
 
 /// A client that has sent its startup request.
 struct ConnectingClient {
-    from: IpAddr,
-    /// The client's end of the connection, and the server's.
-    ends: [SocketAddr; 2],
-    shown: Option<Arc<LoadedCertificate>>,
+    origin: ClientOrigin,
+    pending: PendingLogin,
     /// The deadline for authentication.
     deadline: Instant,
     room: FdClientAllowance,
@@ -74,28 +79,26 @@ struct OpenedConnection {
 #[doc(hidden)]
 #[crate::boxed]
 pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgclient::ByteStream>) {
-    let (options, passwords) = (ServerOptions::default(), PasswordAuthenticator::new(gateway.clone()));
-    let registry = Arc::new(ConnectionRegistry::new(&options));
+    let options = ServerOptions::default();
     let entry = ClientAdmission {
+        registry: Arc::new(ConnectionRegistry::new(&options)),
+        pending: PendingLogins::new(gateway.runtime.clone()),
+        certificates: None,
+        authorities: None,
+        balancers: Vec::new(),
+        passwords: PasswordAuthenticator::new(gateway.clone()),
+        trust: TrustPolicy::Always,
+        address: Ipv4Addr::UNSPECIFIED.into(),
         gateway,
         options,
-        registry,
-        certificates: None,
-        passwords,
-        trust: TrustPolicy::Always,
-        address: UNSPECIFIED_ADDRESS.ip(),
     };
-    quorate_types::interrupt::allow_thread_handover(entry.receive(
-        NewClient::local(stream),
-        [UNSPECIFIED_ADDRESS; 2],
-        FdClientAllowance::UNLIMITED,
-    ))
-    .await;
+    let served = entry.receive(NewClient::local(stream), FdClientAllowance::UNLIMITED);
+    quorate_types::interrupt::allow_thread_handover(served).await;
 }
 
 impl ClientAdmission {
     /// Serves a client until either side ends the connection.
-    pub(super) async fn serve(&self, socket: TcpStream, room: FdClientAllowance) {
+    pub(super) async fn serve(&self, socket: TcpStream, is_proxied: bool, room: FdClientAllowance) {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was refused");
         }
@@ -104,25 +107,32 @@ impl ClientAdmission {
         if let Err(error) = SockRef::from(&socket).set_tcp_keepalive(&alive) {
             tracing::debug!(%error, "SO_KEEPALIVE was refused");
         }
-        let ends = [socket.peer_addr(), socket.local_addr()].map(|address| address.unwrap_or(UNSPECIFIED_ADDRESS));
-        match NewClient::new(socket) {
-            Ok(arrival) => self.receive(arrival, ends, room).await,
+        match NewClient::new(socket, is_proxied) {
+            Ok(arrival) => self.receive(arrival, room).await,
             Err(_) => tracing::debug!("a client was gone at once"),
         }
     }
 
-    async fn receive(&self, mut arrival: NewClient, ends: [SocketAddr; 2], room: FdClientAllowance) {
-        let (runtime, timeout) = (&self.gateway.runtime, self.options.startup_timeout);
-        let deadline = runtime.now() + timeout;
-        let Some(purpose) = runtime.timeout(timeout, arrival.negotiate(self.certificates.as_ref())).await else {
+    async fn receive(&self, mut arrival: NewClient, room: FdClientAllowance) {
+        // Learn who the client is, and what it wants.
+        let deadline = self.gateway.runtime.now() + self.options.startup_timeout;
+        let pending = self.pending.add(arrival.origin.from.ip());
+        let negotiated = self.while_pending(deadline, &pending, pin!(self.negotiate(&mut arrival, &pending))).await;
+        let Ok(purpose) = negotiated else {
             return tracing::debug!("a client did not say who it is in time");
         };
+        if let Err(Disconnect::Fatal(error)) = &purpose {
+            log_refused_login(&arrival.origin, None, error);
+        }
+
+        // Start a session, or pass a cancel request on.
         let Some(socket) = arrival.socket else { return };
         let (read, write) = split(socket);
-        let (input, mut output) = (MessageReader::new(read, self.options.max_message_bytes), MessageWriter::new(write));
-        let client = ConnectingClient { from: arrival.from, ends, shown: arrival.shown, deadline, room };
+        let input = MessageReader::new(read, self.options.max_message_bytes);
+        let mut output = MessageWriter::new(write);
+        let client = ConnectingClient { origin: arrival.origin, pending, deadline, room };
         let opened = match purpose {
-            Ok(ConnectionPurpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
+            Ok(ConnectionPurpose::Session(wish)) => self.open(wish, client, input, &mut output).await.map(Some),
             Ok(ConnectionPurpose::Cancel { process_id, secret }) => {
                 self.gateway.cancel(process_id, secret).await;
                 // The client waits for the connection to close, and with TLS for an orderly shutdown.
@@ -130,6 +140,8 @@ impl ClientAdmission {
             }
             Err(ending) => Err(ending),
         };
+
+        // Serve the session, or tell the client why there is none.
         match opened {
             Ok(None) => {}
             Ok(Some(OpenedConnection { input, session, place, replicates })) => {
@@ -144,60 +156,109 @@ impl ClientAdmission {
         }
     }
 
+    /// Runs a step that waits for the client, until the time for its login is over or its socket is needed.
+    async fn while_pending<T>(
+        &self,
+        deadline: Instant,
+        pending: &PendingLogin,
+        step: Pin<&mut impl Future<Output = T>>,
+    ) -> ConnectionResult<T> {
+        let error = tokio::select! {
+            biased;
+            done = step => return Ok(done),
+            () = pending.evicted() => {
+                Error::new(SqlState::TOO_MANY_CONNECTIONS, "too many clients are logging in at the same time")
+            }
+            () = self.gateway.runtime.sleep_until(deadline) => {
+                Error::new(SqlState::QUERY_CANCELED, "canceling authentication due to timeout")
+            }
+        };
+        Err(Disconnect::Fatal(error))
+    }
+
+    /// Reads all up to the client's startup or cancel request.
+    async fn negotiate(&self, arrival: &mut NewClient, pending: &PendingLogin) -> ConnectionResult<ConnectionPurpose> {
+        if arrival.origin.is_proxied {
+            let sender = arrival.origin.from.ip();
+            if !self.balancers.iter().any(|network| network.contains(sender)) {
+                let message = format!("this port is for load balancers, and host \"{sender}\" is not listed as one");
+                return Err(Disconnect::Fatal(Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message)));
+            }
+            arrival.read_proxy_header().await?;
+            pending.set_address(arrival.origin.from.ip());
+        }
+        arrival.negotiate(self.certificates.as_ref(), self.authorities.as_ref()).await
+    }
+
+    /// Logs a client in. Every login passes through here, whether it is accepted or refused.
     async fn open(
         &self,
         wish: StartupParameters,
-        client: &ConnectingClient,
+        client: ConnectingClient,
         mut input: MessageReader,
         output: &mut MessageWriter,
     ) -> ConnectionResult<OpenedConnection> {
         if wish.newer_minor || !wish.unsupported.is_empty() {
             output.negotiate_protocol_version(&wish.unsupported);
         }
-        client.room.check(0).map_err(Disconnect::Fatal)?;
-        let (user, database, settings) = (wish.user, wish.database, wish.settings);
-        let params = StartupParams { user: user.clone(), database, settings, process_id: 0 };
+        let params = StartupParams {
+            user: wish.user.clone(),
+            database: wish.database.clone(),
+            settings: wish.settings,
+            process_id: 0,
+        };
         let mut session = Session::new(self.gateway.clone(), params);
-        if self.needs_password().await.map_err(Disconnect::Fatal)? {
-            self.check(&user, client, &session, &mut input, output).await?;
-        }
-        output.authentication_ok();
-        let [own, server] = client.ends;
-        let from = SocketAddr::new(client.from, own.port());
-        session.set_peer(
-            ClientPeer { client: from, server_port: server.port(), uses_tls: client.shown.is_some() },
-            server.ip(),
-        );
+        let origin = &client.origin;
+        let peer = ClientPeer { client: origin.from, server_port: origin.at.port(), uses_tls: origin.shown.is_some() };
+        session.set_peer(peer, origin.at.ip());
+
+        let admitted = async {
+            client.room.check(0).map_err(Disconnect::Fatal)?;
+            let method = self.authenticate(&wish.user, &client, &session, &mut input, output).await?;
+            output.authentication_ok();
+            let place = self.start_session(&mut session, &client, wish.replicates).await.map_err(Disconnect::Fatal)?;
+            Ok((method, place))
+        };
+        let (method, place) = admitted.await.inspect_err(|ending| {
+            if let Disconnect::Fatal(error) = ending {
+                log_refused_login(origin, Some((&wish.user, &wish.database)), error);
+            }
+        })?;
+        tracing::debug!(method, "a client has logged in");
+        let (process_id, secret) = session.key();
+        output.backend_key_data(process_id, secret);
+        Ok(OpenedConnection { input, session, place, replicates: wish.replicates })
+    }
+
+    /// Starts the session of an authenticated client, and takes a seat for it.
+    async fn start_session(
+        &self,
+        session: &mut Session,
+        client: &ConnectingClient,
+        replicates: bool,
+    ) -> Result<RegistrationGuard, Error> {
+        let reserved = self.options.superuser_reserved_sessions();
         session.set_reported_parameter("listen_addresses", self.address.to_string());
-        session.set_reported_parameter("port", server.port().to_string());
+        session.set_reported_parameter("port", client.origin.at.port().to_string());
         session.set_reported_parameter(
             "authentication_timeout",
             SettingUnit::Seconds.show(self.options.startup_timeout.as_secs_f64().ceil()),
         );
         session.set_reported_parameter("ssl", if self.certificates.is_some() { "on" } else { "off" });
         session.set_reported_parameter("max_connections", self.options.max_connections.to_string());
-        session.set_reported_parameter(
-            "superuser_reserved_connections",
-            self.options.superuser_reserved_sessions().to_string(),
-        );
-        session.start().await.map_err(Disconnect::Fatal)?;
-        if wish.replicates {
-            session.check_replication_privilege().map_err(Disconnect::Fatal)?;
+        session.set_reported_parameter("superuser_reserved_connections", reserved.to_string());
+        session.start().await?;
+        if replicates {
+            session.check_replication_privilege()?;
         }
         let standing = session.connection_limit_info();
-        client
-            .room
-            .check(if standing.superuser { 0 } else { self.options.superuser_reserved_sessions() })
-            .map_err(Disconnect::Fatal)?;
-        let entered = self.registry.register(standing, session.cancel_handle(), &self.gateway.runtime);
-        let place = entered.map_err(Disconnect::Fatal)?;
-        let (process_id, secret) = session.key();
-        output.backend_key_data(process_id, secret);
-        Ok(OpenedConnection { input, session, place, replicates: wish.replicates })
+        client.room.check(if standing.superuser { 0 } else { reserved })?;
+        self.registry.register(standing, session.cancel_handle(), &self.gateway.runtime)
     }
 
-    async fn needs_password(&self) -> Result<bool, Error> {
+    async fn needs_password(&self, origin: &ClientOrigin) -> Result<bool, Error> {
         match self.trust {
+            _ if origin.is_proxied => Ok(true),
             TrustPolicy::Never => Ok(true),
             TrustPolicy::AsTheCluster => {
                 self.gateway.cluster.requires_password().await.map_err(|error| self.gateway.client_facing_error(error))
@@ -206,31 +267,35 @@ impl ClientAdmission {
         }
     }
 
-    /// Returns once the client has authenticated.
-    async fn check(
+    /// Returns once the client has authenticated, with PostgreSQL's name of the method.
+    async fn authenticate(
         &self,
         role: &str,
         client: &ConnectingClient,
         session: &Session,
         input: &mut MessageReader,
         output: &mut MessageWriter,
-    ) -> ConnectionResult<()> {
-        if client.shown.is_none() && !client.from.is_loopback() {
+    ) -> ConnectionResult<&'static str> {
+        let origin = &client.origin;
+        if !self.needs_password(origin).await.map_err(Disconnect::Fatal)? {
+            return Ok("trust");
+        }
+        if origin.shown.is_none() && !origin.is_local() {
             let message =
-                format!("connections from other machines need TLS: host \"{}\", user \"{role}\"", client.from);
+                format!("connections from other machines need TLS: host \"{}\", user \"{role}\"", origin.from.ip());
             let hint = "Connect with sslmode=verify-full, and the certificate that `quorate cluster ca` prints.";
             let error = Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message);
             return Err(Disconnect::Fatal(error.with_hint(hint)));
         }
-        let runtime = &self.gateway.runtime;
-        let claim = UnverifiedLogin { role, from: client.from, shown: client.shown.as_deref() };
-        let left = client.deadline.saturating_duration_since(runtime.now());
-        match runtime.timeout(left, self.passwords.check(&claim, session, input, output)).await {
-            Some(checked) => checked,
-            None => {
-                let message = "canceling authentication due to timeout";
-                Err(Disconnect::Fatal(Error::new(SqlState::QUERY_CANCELED, message)))
-            }
-        }
+        let claim = UnverifiedLogin { role, origin, pending: &client.pending };
+        let checked = pin!(self.passwords.check(&claim, session, input, output));
+        self.while_pending(client.deadline, &client.pending, checked).await??;
+        Ok("scram-sha-256")
     }
+}
+
+/// Logs a refusal, with the role and the database if the client has named them.
+fn log_refused_login(origin: &ClientOrigin, names: Option<(&str, &str)>, error: &Error) {
+    let (role, database) = names.unzip();
+    tracing::info!(role, database, from = %origin.from, reason = error.message(), "a login was refused");
 }

@@ -118,7 +118,7 @@ impl MessageReader {
 
     /// Waits until the client has closed the connection. Input that arrives meanwhile is buffered up to a limit; the
     /// rest stays in the socket.
-    async fn wait_for_disconnect(&mut self) {
+    pub(super) async fn wait_for_disconnect(&mut self) {
         while self.buffer.len() < MAX_RETAINED_BUFFER_BYTES {
             if self.fill().await.is_err() {
                 return;

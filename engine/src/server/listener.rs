@@ -4,10 +4,13 @@
 //! finish within a grace period; then what runs is cancelled; then tasks that still live are dropped.
 
 use super::certificate::ServerCertificates;
+use super::client_certificate::ClientAuthorities;
 use super::descriptors::{self, FdClientAllowance};
 use super::entry::ClientAdmission;
-use super::options::ServerOptions;
+use super::options::{ProxyOptions, ServerOptions};
 use super::password::PasswordAuthenticator;
+use super::pending::PendingLogins;
+use super::proxy::Network;
 use super::registry::ConnectionRegistry;
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
@@ -19,8 +22,8 @@ use quorate_types::interrupt::LONG_WORK_THRESHOLD;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
 /// Connections beyond the bound of sessions that may wait to be refused, or carry cancel requests.
@@ -29,10 +32,13 @@ const MAX_SPARE_CONNECTIONS: usize = 64;
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Pause after the system refused a connection (out of file handles, say).
 const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// How often a listener without a free socket looks for a pending login to close.
+const EVICTION_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A listener for PostgreSQL clients. Dropping it ends the connections; [`Listener::shutdown`] does so gracefully.
 pub struct Listener {
     address: SocketAddr,
+    proxy_address: Option<SocketAddr>,
     shared: Arc<ListenerState>,
     task: Option<JoinHandle<()>>,
 }
@@ -48,6 +54,26 @@ struct ListenerState {
     drop_connections: CancellationToken,
 }
 
+/// The ports of a listener.
+struct Ports {
+    direct: TcpListener,
+    /// The port for load balancers.
+    proxy: Option<TcpListener>,
+}
+
+impl Ports {
+    /// The next connection, and whether it has come to the port for load balancers.
+    async fn accept(&self) -> std::io::Result<(TcpStream, bool)> {
+        let Some(proxy) = &self.proxy else { return Ok((self.direct.accept().await?.0, false)) };
+        // The direct port goes first, so that an operator gets in beside a flood from the balancers.
+        tokio::select! {
+            biased;
+            accepted = self.direct.accept() => Ok((accepted?.0, false)),
+            accepted = proxy.accept() => Ok((accepted?.0, true)),
+        }
+    }
+}
+
 impl Listener {
     /// Listens on `address` (port 0 takes a free port) for sessions of a node. On a loopback address every client is
     /// trusted, unless [`ServerOptions::require_passwords`] or the cluster's `require_password` says otherwise. On others each
@@ -59,29 +85,56 @@ impl Listener {
     #[crate::boxed]
     pub async fn bind(address: SocketAddr, gateway: Arc<Gateway>, options: ServerOptions) -> Result<Listener> {
         let is_far = !address.ip().to_canonical().is_loopback();
+        let proxy_address = options.proxy.as_ref().map(|proxy| proxy.address);
+        let balancers = options.proxy.as_ref().map(parse_balancers).transpose()?.unwrap_or_default();
+
+        // Load the certificates.
         let certificates = ServerCertificates::new(&gateway, &options).await?;
-        if is_far && certificates.is_none() {
+        if certificates.is_none() && (is_far || proxy_address.is_some() || options.client_authority.is_some()) {
             let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
             let hint = "Give the node a network, or the listener a certificate; or listen on 127.0.0.1.";
             return Err(Error::of_kind(ErrorKind::Config, message).with_hint(hint));
         }
-        let socket = TcpListener::bind(address).await.map_err(|error| bind_error(address, error))?;
-        let registry = Arc::new(ConnectionRegistry::new(&options));
-        let trust = match () {
-            () if is_far || options.require_passwords => TrustPolicy::Never,
-            () if options.trust_loopback => TrustPolicy::Always,
-            () => TrustPolicy::AsTheCluster,
+        let authorities = match options.client_authority.clone() {
+            Some(files) => Some(ClientAuthorities::load(gateway.runtime.clone(), files).await?),
+            None => None,
+        };
+
+        // Open the ports.
+        let mut ports = Ports { direct: bind_port(address).await?, proxy: None };
+        if let Some(address) = proxy_address {
+            ports.proxy = Some(bind_port(address).await?);
+        }
+
+        // A port for load balancers makes the node one that others can reach. Only `trust_loopback` outweighs that.
+        let trust = if is_far || options.require_passwords {
+            TrustPolicy::Never
+        } else if options.trust_loopback {
+            TrustPolicy::Always
+        } else if proxy_address.is_some() {
+            TrustPolicy::Never
+        } else {
+            TrustPolicy::AsTheCluster
         };
         gateway.cluster.note_listener(trust);
-        let passwords = PasswordAuthenticator::new(gateway.clone());
-        Listener::serve(
-            socket,
-            ClientAdmission { gateway, options, registry, certificates, passwords, trust, address: address.ip() },
-        )
+        let entry = ClientAdmission {
+            registry: Arc::new(ConnectionRegistry::new(&options)),
+            pending: PendingLogins::new(gateway.runtime.clone()),
+            certificates,
+            authorities,
+            balancers,
+            passwords: PasswordAuthenticator::new(gateway.clone()),
+            trust,
+            address: address.ip(),
+            gateway,
+            options,
+        };
+        Listener::serve(ports, entry)
     }
 
-    fn serve(socket: TcpListener, entry: ClientAdmission) -> Result<Listener> {
-        let address = socket.local_addr()?;
+    fn serve(ports: Ports, entry: ClientAdmission) -> Result<Listener> {
+        let address = ports.direct.local_addr()?;
+        let proxy_address = ports.proxy.as_ref().map(TcpListener::local_addr).transpose()?;
         let shared = Arc::new(ListenerState {
             sockets: Arc::new(Semaphore::new(entry.options.max_connections.saturating_add(MAX_SPARE_CONNECTIONS))),
             surplus: Arc::new(Semaphore::new(descriptors::MAX_EXCESS_CONNECTIONS)),
@@ -91,14 +144,20 @@ impl Listener {
             drop_connections: CancellationToken::new(),
         });
         let runtime = shared.entry.gateway.runtime.clone();
-        let task = runtime.spawn(accept_all(socket, shared.clone()));
-        Ok(Listener { address, shared, task: Some(task) })
+        let task = runtime.spawn(accept_all(ports, shared.clone()));
+        Ok(Listener { address, proxy_address, shared, task: Some(task) })
     }
 
     /// The address on which it listens.
     #[must_use]
     pub fn local_addr(&self) -> SocketAddr {
         self.address
+    }
+
+    /// The address of its port for load balancers, if [`ServerOptions::proxy`] asks for one.
+    #[must_use]
+    pub fn proxy_addr(&self) -> Option<SocketAddr> {
+        self.proxy_address
     }
 
     /// The number of open sessions.
@@ -154,6 +213,22 @@ impl std::fmt::Debug for Listener {
     }
 }
 
+fn parse_balancers(proxy: &ProxyOptions) -> Result<Vec<Network>> {
+    let config_error =
+        |message| Error::of_kind(ErrorKind::Config, message).with_hint("Name it as 10.0.0.9 or 10.0.0.0/28.");
+    if proxy.balancers.is_empty() {
+        return Err(config_error(format!("no load balancer may connect to {}", proxy.address)));
+    }
+    let parse = |text: &String| {
+        Network::parse(text).ok_or_else(|| config_error(format!("\"{text}\" is not the address of a load balancer")))
+    };
+    proxy.balancers.iter().map(parse).collect()
+}
+
+async fn bind_port(address: SocketAddr) -> Result<TcpListener> {
+    TcpListener::bind(address).await.map_err(|error| bind_error(address, error))
+}
+
 fn bind_error(address: SocketAddr, error: std::io::Error) -> Error {
     let message = match error.kind() {
         std::io::ErrorKind::AddrInUse => format!("cannot listen on {address}: the port is taken"),
@@ -164,17 +239,17 @@ fn bind_error(address: SocketAddr, error: std::io::Error) -> Error {
 }
 
 /// Accepts until told to stop, then waits for the connections. Owns their tasks.
-async fn accept_all(socket: TcpListener, shared: Arc<ListenerState>) {
+async fn accept_all(ports: Ports, shared: Arc<ListenerState>) {
     let mut connections = FuturesUnordered::new();
     loop {
         tokio::select! {
             biased;
             () = shared.stop_accepting.cancelled() => break,
             Some(ended) = connections.next() => log_panic(ended),
-            accepted = accept(&socket, &shared) => connections.extend(accepted),
+            accepted = accept(&ports, &shared) => connections.extend(accepted),
         }
     }
-    drop(socket);
+    drop(ports);
     loop {
         tokio::select! {
             biased;
@@ -199,13 +274,26 @@ fn log_panic(ended: std::result::Result<(), tokio::task::JoinError>) {
     }
 }
 
+/// Waits until the listener may open another socket, and closes a pending login for it if need be.
+async fn reserve_socket(shared: &ListenerState) -> Option<OwnedSemaphorePermit> {
+    loop {
+        if shared.sockets.available_permits() == 0 {
+            shared.entry.pending.evict_one();
+        }
+        let freed = shared.sockets.clone().acquire_owned();
+        if let Some(permit) = shared.entry.gateway.runtime.timeout(EVICTION_INTERVAL, freed).await {
+            return permit.ok();
+        }
+    }
+}
+
 /// Accepts one connection and starts its task.
-async fn accept(socket: &TcpListener, shared: &Arc<ListenerState>) -> Option<JoinHandle<()>> {
+async fn accept(ports: &Ports, shared: &Arc<ListenerState>) -> Option<JoinHandle<()>> {
     let runtime = &shared.entry.gateway.runtime;
-    let permit = shared.sockets.clone().acquire_owned().await.ok()?;
+    let permit = reserve_socket(shared).await?;
     let surplus = shared.surplus.clone().acquire_owned().await.ok()?;
-    let stream = match socket.accept().await {
-        Ok((stream, _)) => stream,
+    let (stream, is_proxied) = match ports.accept().await {
+        Ok(accepted) => accepted,
         Err(error) => {
             tracing::warn!(%error, "a connection could not be accepted");
             runtime.sleep(ACCEPT_RETRY_PAUSE).await;
@@ -215,7 +303,7 @@ async fn accept(socket: &TcpListener, shared: &Arc<ListenerState>) -> Option<Joi
     let (shared, room) = (shared.clone(), FdClientAllowance::for_socket(&stream));
     let surplus = room.is_used_up().then_some(surplus);
     let served = async move {
-        quorate_types::interrupt::allow_thread_handover(shared.entry.serve(stream, room)).await;
+        quorate_types::interrupt::allow_thread_handover(shared.entry.serve(stream, is_proxied, room)).await;
         drop((permit, surplus));
     };
     Some(runtime.spawn(runtime.offload_after(LONG_WORK_THRESHOLD, served)))

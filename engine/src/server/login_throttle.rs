@@ -1,22 +1,28 @@
 //! Slows down password guessing.
 //!
-//! Attempts from one address as one role take turns. The first failures cost nothing; from then on, turns are further and
-//! further apart, up to some seconds, however many connections are open. A login that succeeds ends that.
+//! After three failures, the attempts of one address as one role queue up, and sixteen of them are judged each second.
+//! No turn is booked ahead: a client that disconnects leaves the queue, so a wait depends only on the clients that are
+//! there. A login that succeeds, or a minute without a failure, ends the queueing.
+//!
+//! Invariant: an attempt waits before it is judged. If right passwords passed at once, a guesser could hang up instead
+//! of waiting.
+//! Invariant: no attempt is refused for the length of the queue, since that would lock the role out.
 
 use lru::LruCache;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// The number of failures that cause no delay.
 const MAX_UNDELAYED_FAILURES: u32 = 3;
-/// The pause between two turns after the next failure; it doubles with each further one.
-const INITIAL_LOGIN_DELAY: Duration = Duration::from_millis(250);
-/// The longest pause between two turns.
-const MAX_LOGIN_DELAY: Duration = Duration::from_secs(8);
+/// The length of one turn in the queue.
+const TURN_INTERVAL: Duration = Duration::from_micros(62_500);
+/// How long the failures of a source count after its last one.
+const FAILURE_TTL: Duration = Duration::from_secs(60);
 /// Maximum number of remembered pairs of address and role.
 const MAX_TRACKED_LOGIN_SOURCES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
 
@@ -29,8 +35,9 @@ pub(crate) struct FailedLogins {
 
 struct LoginFailureRecord {
     failures: u32,
-    /// The next turn that is free.
-    turn: Instant,
+    expires: Instant,
+    /// Held for one turn. Tokio's mutex is fair, and forgets a waiter that is dropped.
+    queue: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl FailedLogins {
@@ -38,32 +45,33 @@ impl FailedLogins {
         FailedLogins { runtime, failed: Mutex::new(LruCache::new(MAX_TRACKED_LOGIN_SOURCES)) }
     }
 
-    /// Waits for the turn of an attempt.
+    /// Waits for the turn of an attempt. Dropping the future gives up the place in the queue.
     pub(crate) async fn throttle_attempt(&self, from: IpAddr, role: &str) {
-        let now = self.runtime.now();
-        let turn = match self.failed.lock().get_mut(&key(from, role)) {
-            Some(failed) if failed.failures >= MAX_UNDELAYED_FAILURES => {
-                let turn = failed.turn.max(now);
-                failed.turn = turn + login_delay(failed.failures);
-                turn
+        let queue = match self.failed.lock().get(&key(from, role)) {
+            Some(record) if record.failures >= MAX_UNDELAYED_FAILURES && self.runtime.now() < record.expires => {
+                record.queue.clone()
             }
             _ => return,
         };
-        self.runtime.sleep_until(turn).await;
+        let _turn = queue.lock().await;
+        self.runtime.sleep(TURN_INTERVAL).await;
     }
 
     /// Records a wrong password.
     pub(crate) fn record_failure(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
-        let mut all = self.failed.lock();
-        let failed = all.get_or_insert_mut(key(from, role), || LoginFailureRecord { failures: 0, turn: now });
-        failed.failures = failed.failures.saturating_add(1);
-        failed.turn = failed.turn.max(now + login_delay(failed.failures));
+        let mut failed = self.failed.lock();
+        let first = || LoginFailureRecord { failures: 0, expires: now, queue: Arc::default() };
+        let record = failed.get_or_insert_mut(key(from, role), first);
+        record.failures = if now < record.expires { record.failures.saturating_add(1) } else { 1 };
+        record.expires = now + FAILURE_TTL;
     }
 
-    /// Records a successful login.
+    /// Records a successful login. The queue stays, because a second one beside it would double the rate of guesses.
     pub(crate) fn record_success(&self, from: IpAddr, role: &str) {
-        self.failed.lock().pop(&key(from, role));
+        if let Some(record) = self.failed.lock().peek_mut(&key(from, role)) {
+            record.failures = 0;
+        }
     }
 }
 
@@ -72,18 +80,14 @@ fn key(from: IpAddr, role: &str) -> (IpAddr, String) {
     (from, role.chars().take(64).collect())
 }
 
-fn login_delay(failures: u32) -> Duration {
-    match failures.checked_sub(MAX_UNDELAYED_FAILURES) {
-        None => Duration::ZERO,
-        Some(more) => INITIAL_LOGIN_DELAY.saturating_mul(1 << more.min(16)).min(MAX_LOGIN_DELAY),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures::future::join_all;
 
     const FROM: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
+    /// A turn, as the timer rounds it to milliseconds.
+    const TURN: u128 = 63;
 
     /// Milliseconds until the turn of an attempt comes.
     async fn wait(attempts: &FailedLogins, role: &str) -> u128 {
@@ -92,29 +96,50 @@ mod tests {
         (attempts.runtime.now() - begin).as_millis()
     }
 
+    fn after_three_failures() -> FailedLogins {
+        let attempts = FailedLogins::new(Runtime::seeded(1));
+        for _ in 0..3 {
+            attempts.record_failure(FROM, "ann");
+        }
+        attempts
+    }
+
     #[tokio::test(start_paused = true)]
     async fn failures_cost_time_and_a_success_ends_that() {
         let attempts = FailedLogins::new(Runtime::seeded(1));
         let mut waits = Vec::new();
-        for _ in 0..11 {
+        for _ in 0..5 {
             waits.push(wait(&attempts, "ann").await);
             attempts.record_failure(FROM, "ann");
         }
-        assert_eq!(waits, [0, 0, 0, 250, 500, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000]);
+        assert_eq!(waits, [0, 0, 0, TURN, TURN]);
         assert_eq!(wait(&attempts, "bob").await, 0, "another role");
         attempts.record_success(FROM, "ann");
         assert_eq!(wait(&attempts, "ann").await, 0);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn attempts_at_once_take_turns() {
-        let attempts = FailedLogins::new(Runtime::seeded(1));
-        for _ in 0..4 {
-            attempts.record_failure(FROM, "ann");
-        }
-        let all = [(); 3].map(|()| wait(&attempts, "ann"));
-        let mut waits = futures::future::join_all(all).await;
+    async fn a_quiet_minute_ends_the_delay() {
+        let attempts = after_three_failures();
+        attempts.runtime.sleep(FAILURE_TTL).await;
+        assert_eq!(wait(&attempts, "ann").await, 0);
+        attempts.record_failure(FROM, "ann");
+        assert_eq!(wait(&attempts, "ann").await, 0, "the count begins again");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_attempt_behind_32_others_waits_little_more_than_two_seconds() {
+        let attempts = after_three_failures();
+        let mut waits = join_all((0..33).map(|_| wait(&attempts, "ann"))).await;
         waits.sort_unstable();
-        assert_eq!(waits, [500, 1_000, 1_500]);
+        assert_eq!(waits, (1..=33).map(|place| place * TURN).collect::<Vec<_>>());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn attempts_that_were_given_up_cost_others_nothing() {
+        let attempts = after_three_failures();
+        let impatient = || attempts.runtime.timeout(Duration::from_millis(10), wait(&attempts, "ann"));
+        assert!(join_all((0..1_000).map(|_| impatient())).await.iter().all(Option::is_none));
+        assert_eq!(wait(&attempts, "ann").await, TURN);
     }
 }

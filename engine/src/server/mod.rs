@@ -32,6 +32,7 @@
 
 mod backend;
 mod certificate;
+mod client_certificate;
 mod connection;
 mod copy;
 mod descriptors;
@@ -51,7 +52,9 @@ mod options;
 mod output;
 mod params;
 mod password;
+mod pending;
 mod portal;
+mod proxy;
 mod registry;
 mod replication;
 mod scram;
@@ -67,7 +70,9 @@ pub use entry::serve_simulated;
 pub use listener::Listener;
 #[cfg(feature = "http")]
 pub(crate) use login_throttle::FailedLogins;
-pub use options::{CertificateFiles, ServerOptions};
+pub use options::{CertificateFiles, ClientAuthorityFiles, ProxyOptions, ServerOptions};
+#[cfg(feature = "http")]
+pub(crate) use pending::MAX_UNCROWDED_CONNECTIONS;
 
 #[cfg(test)]
 mod tests;

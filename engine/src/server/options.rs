@@ -1,6 +1,7 @@
 //! The options and limits of a listener.
 
 use quorate_net::identity::check_server_name;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -26,6 +27,31 @@ pub struct ServerOptions {
     pub names: Vec<String>,
     /// The operator's own certificate, instead of one made by the cluster.
     pub certificate: Option<CertificateFiles>,
+    /// The authorities whose certificates identify clients. Without them, no client is asked for a certificate.
+    pub client_authority: Option<ClientAuthorityFiles>,
+    /// A second port, for load balancers that name the addresses of their clients.
+    pub proxy: Option<ProxyOptions>,
+}
+
+/// The files by which the certificates of clients are verified. They may be replaced while the listener runs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClientAuthorityFiles {
+    /// The certificates of the authorities, in PEM format.
+    pub certificates: PathBuf,
+    /// The revocation lists of those authorities, in PEM format.
+    pub revocation_lists: Option<PathBuf>,
+}
+
+/// A port on which each connection begins with a header of the PROXY protocol, version 2. Clients that come through it
+/// count as those of other machines, whatever address the header names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ProxyOptions {
+    /// The address of the port.
+    pub address: SocketAddr,
+    /// The addresses or networks of the balancers, such as `10.0.0.0/28`. Connections from elsewhere are refused.
+    pub balancers: Vec<String>,
 }
 
 /// The files of a certificate. They may be replaced while the listener runs.
@@ -48,6 +74,8 @@ impl Default for ServerOptions {
             trust_loopback: false,
             names: Vec::new(),
             certificate: None,
+            client_authority: None,
+            proxy: None,
         }
     }
 }
@@ -97,6 +125,28 @@ impl ServerOptions {
     pub fn with_certificate(self, certificate: impl Into<PathBuf>, key: impl Into<PathBuf>) -> ServerOptions {
         let files = CertificateFiles { certificate: certificate.into(), key: key.into() };
         ServerOptions { certificate: Some(files), ..self }
+    }
+
+    /// Asks clients for certificates, and verifies them with these files.
+    #[must_use]
+    pub fn with_client_authority(
+        self,
+        certificates: impl Into<PathBuf>,
+        revocation_lists: Option<PathBuf>,
+    ) -> ServerOptions {
+        let files = ClientAuthorityFiles { certificates: certificates.into(), revocation_lists };
+        ServerOptions { client_authority: Some(files), ..self }
+    }
+
+    /// Also listens on `address` for these load balancers, which must speak the PROXY protocol.
+    #[must_use]
+    pub fn with_proxy(
+        self,
+        address: SocketAddr,
+        balancers: impl IntoIterator<Item = impl Into<String>>,
+    ) -> ServerOptions {
+        let balancers = balancers.into_iter().map(Into::into).collect();
+        ServerOptions { proxy: Some(ProxyOptions { address, balancers }), ..self }
     }
 
     /// Sessions that are kept for superusers.

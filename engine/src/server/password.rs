@@ -12,18 +12,18 @@
 //!
 //! Invariant: neither a password nor a proof of one is ever logged.
 
-use super::certificate::LoadedCertificate;
 use super::disconnect::{ConnectionResult, Disconnect};
 use super::frontend::{self, parse_sasl_initial_response, protocol_violation_error};
 use super::input::{Frame, MessageReader};
 use super::login_throttle::FailedLogins;
 use super::output::MessageWriter;
+use super::pending::PendingLogin;
 use super::scram::{self, ScramExchange};
+use super::startup::ClientOrigin;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{Gateway, Session};
 use quorate_exec::password::{self, DEFAULT_ITERATIONS, SALT_BYTES, Verifier};
 use ring::hmac;
-use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
 
@@ -38,9 +38,8 @@ pub(super) struct PasswordAuthenticator {
 /// A login that is yet to be verified.
 pub(super) struct UnverifiedLogin<'a> {
     pub(super) role: &'a str,
-    pub(super) from: IpAddr,
-    /// The certificate of the TLS connection, if there is one.
-    pub(super) shown: Option<&'a LoadedCertificate>,
+    pub(super) origin: &'a ClientOrigin,
+    pub(super) pending: &'a PendingLogin,
 }
 
 impl PasswordAuthenticator {
@@ -62,7 +61,7 @@ impl PasswordAuthenticator {
         let verifier = session.password_verifier().await.map_err(told)?;
         let verifier = verifier.as_deref().and_then(password::read).unwrap_or(invented);
 
-        let certificate_hash = claim.shown.and_then(|shown| shown.binding.as_deref());
+        let certificate_hash = claim.origin.shown.as_ref().and_then(|shown| shown.binding.as_deref());
         output.authentication_sasl(scram::mechanisms(certificate_hash));
         output.flush().await?;
         let frame = read_auth_response(input).await?;
@@ -73,16 +72,24 @@ impl PasswordAuthenticator {
         output.flush().await?;
 
         let frame = read_auth_response(input).await?;
-        self.attempts.throttle_attempt(claim.from, claim.role).await;
+        let from = claim.origin.from.ip();
+        let disconnected = async {
+            claim.pending.set_throttled();
+            input.wait_for_disconnect().await;
+        };
+        tokio::select! {
+            biased;
+            () = self.attempts.throttle_attempt(from, claim.role) => {}
+            () = disconnected => return Err(Disconnect::Gone),
+        }
         match exchange.finish(&frame.body).and_then(|last| last.ok_or_else(|| wrong_password_error(claim.role))) {
             Ok(last) => {
-                self.attempts.record_success(claim.from, claim.role);
+                self.attempts.record_success(from, claim.role);
                 output.sasl_final(&last);
                 Ok(())
             }
             Err(error) => {
-                self.attempts.record_failure(claim.from, claim.role);
-                tracing::info!(role = claim.role, from = %claim.from, "a login was refused");
+                self.attempts.record_failure(from, claim.role);
                 Err(Disconnect::Fatal(error))
             }
         }

@@ -9,14 +9,16 @@
 //! ```
 
 use super::certificate::{ALPN_PROTOCOL, LoadedCertificate, ServerCertificates};
+use super::client_certificate::{ClientAuthorities, common_name, refused_certificate_error};
 use super::disconnect::{ConnectionResult, Disconnect};
 use super::frontend::{parse_startup_pairs, protocol_violation_error};
 use super::input::{MAX_SMALL_MESSAGE_BYTES, check_length};
+use super::proxy::read_proxy_header;
 use super::socket::Socket;
 use crate::error::{Error, Result, SqlState};
 use bytes::{Buf, Bytes};
 use std::io;
-use std::net::IpAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -57,24 +59,53 @@ pub(super) struct StartupParameters {
 pub(super) struct NewClient {
     /// None once a TLS handshake has failed.
     pub(super) socket: Option<Socket>,
-    /// The certificate of the TLS connection, if there is one.
+    pub(super) origin: ClientOrigin,
+}
+
+/// All that a connection shows about its client before the login.
+pub(super) struct ClientOrigin {
+    /// The client's end of the connection; behind a load balancer, the one that its header names.
+    pub(super) from: SocketAddr,
+    /// The server's end of the connection.
+    pub(super) at: SocketAddr,
+    /// Whether the client has come through the port for load balancers.
+    pub(super) is_proxied: bool,
+    /// The server's certificate, if the connection uses TLS.
     pub(super) shown: Option<Arc<LoadedCertificate>>,
-    /// The client's address.
-    pub(super) from: IpAddr,
-    /// The address of this machine that the client connected to.
-    at: IpAddr,
+    /// The common name in the client's certificate, if it has shown one. The handshake has verified it.
+    pub(super) certificate_name: Option<String>,
+}
+
+impl ClientOrigin {
+    /// Whether the client is on this machine. A balancer's header that names loopback means the balancer's machine.
+    pub(super) fn is_local(&self) -> bool {
+        !self.is_proxied && self.from.ip().is_loopback()
+    }
 }
 
 impl NewClient {
-    pub(super) fn new(socket: TcpStream) -> io::Result<NewClient> {
-        let (from, at) = (socket.peer_addr()?.ip().to_canonical(), socket.local_addr()?.ip().to_canonical());
-        Ok(NewClient { socket: Some(Either::Left(socket)), shown: None, from, at })
+    pub(super) fn new(socket: TcpStream, is_proxied: bool) -> io::Result<NewClient> {
+        let canonical = |address: SocketAddr| SocketAddr::new(address.ip().to_canonical(), address.port());
+        let from = canonical(socket.peer_addr()?);
+        let at = canonical(socket.local_addr()?);
+        let origin = ClientOrigin { from, at, is_proxied, shown: None, certificate_name: None };
+        Ok(NewClient { socket: Some(Either::Left(socket)), origin })
     }
 
     /// A client in this process.
     pub(super) fn local(stream: Box<dyn quorate_pgclient::ByteStream>) -> NewClient {
-        let here = IpAddr::from(std::net::Ipv4Addr::LOCALHOST);
-        NewClient { socket: Some(Either::Right(stream)), shown: None, from: here, at: here }
+        let here = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let origin = ClientOrigin { from: here, at: here, is_proxied: false, shown: None, certificate_name: None };
+        NewClient { socket: Some(Either::Right(stream)), origin }
+    }
+
+    /// Replaces the address of a load balancer by that of its client.
+    pub(super) async fn read_proxy_header(&mut self) -> ConnectionResult<()> {
+        let Some(socket) = &mut self.socket else { return Err(Disconnect::Gone) };
+        if let Some(from) = read_proxy_header(socket).await? {
+            self.origin.from = from;
+        }
+        Ok(())
     }
 
     /// Reads up to the client's startup or cancel request, and nothing beyond it. The bytes after an SSLRequest are
@@ -82,27 +113,30 @@ impl NewClient {
     pub(super) async fn negotiate(
         &mut self,
         certificates: Option<&ServerCertificates>,
+        authorities: Option<&ClientAuthorities>,
     ) -> ConnectionResult<ConnectionPurpose> {
         if let Some(certificates) = certificates
             && self.begins_tls().await?
         {
-            self.accept_tls(certificates.certificate_for(self.at).await.map_err(Disconnect::Fatal)?, true).await?;
+            let shown = certificates.certificate_for(self.origin.at.ip()).await.map_err(Disconnect::Fatal)?;
+            self.accept_tls(shown, authorities, true).await?;
         }
-        let (mut ssl_asked, mut gss_asked) = (self.shown.is_some(), self.shown.is_some());
+        let mut ssl_asked = self.origin.shown.is_some();
+        let mut gss_asked = ssl_asked;
         loop {
             let mut packet = self.read_packet().await?;
             match (packet.get_i32(), certificates) {
                 (SSL_REQUEST, Some(certificates)) if !ssl_asked => {
                     (ssl_asked, gss_asked) = (true, true);
-                    match certificates.certificate_for(self.at).await {
+                    match certificates.certificate_for(self.origin.at.ip()).await {
                         Ok(shown) => {
                             self.send_reply_byte(b'S').await?;
-                            self.accept_tls(shown, false).await?;
+                            self.accept_tls(shown, authorities, false).await?;
                             continue;
                         }
                         // The first certificate needs a majority. Clients do not show an error that is sent instead of
                         // TLS, so one that may continue in plain text learns at its login which nodes are missing.
-                        Err(error) if self.from.is_loopback() && error.is(SqlState::RANGE_UNAVAILABLE) => {}
+                        Err(error) if self.origin.is_local() && error.is(SqlState::RANGE_UNAVAILABLE) => {}
                         Err(error) => return Err(Disconnect::Fatal(error)),
                     }
                 }
@@ -129,15 +163,29 @@ impl NewClient {
 
     /// Runs the TLS handshake. A client that began it without an SSLRequest must name the protocol by ALPN, since its
     /// bytes could otherwise be meant for a server of another protocol.
-    async fn accept_tls(&mut self, shown: Arc<LoadedCertificate>, direct: bool) -> ConnectionResult<()> {
+    async fn accept_tls(
+        &mut self,
+        shown: Arc<LoadedCertificate>,
+        authorities: Option<&ClientAuthorities>,
+        direct: bool,
+    ) -> ConnectionResult<()> {
         let Some(Either::Left(plain)) = self.socket.take() else { return Err(Disconnect::Gone) };
-        let secured = shown.acceptor.accept(plain).await?;
-        if direct && secured.get_ref().1.alpn_protocol() != Some(ALPN_PROTOCOL) {
-            tracing::debug!(from = %self.from, "a client began TLS at once without naming the protocol (ALPN)");
+        let handshake = match authorities {
+            Some(authorities) => authorities.acceptor(&shown).await.map_err(Disconnect::Fatal)?.accept(plain),
+            None => shown.acceptor.accept(plain),
+        };
+        let secured = handshake.await.map_err(|failure| match refused_certificate_error(&failure) {
+            Some(error) => Disconnect::Fatal(error),
+            None => failure.into(),
+        })?;
+        let (_, tls) = secured.get_ref();
+        if direct && tls.alpn_protocol() != Some(ALPN_PROTOCOL) {
+            tracing::debug!(from = %self.origin.from, "a client began TLS at once without naming the protocol (ALPN)");
             return Err(Disconnect::Gone);
         }
+        self.origin.certificate_name = tls.peer_certificates().and_then(<[_]>::first).map(common_name);
+        self.origin.shown = Some(shown);
         self.socket = Some(Either::Right(Box::new(secured)));
-        self.shown = Some(shown);
         Ok(())
     }
 

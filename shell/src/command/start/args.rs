@@ -123,6 +123,42 @@ pub struct StartArgs {
         hide_short_help = true
     )]
     pub(super) sql_key: Option<PathBuf>,
+    /// Authorities whose certificates identify clients (PEM)
+    ///
+    /// The access rules say which clients need a certificate. The file is reloaded when it changes.
+    #[arg(long, value_name = "FILE", env = "QUORATE_SQL_CLIENT_CA", help_heading = "Clients", hide_short_help = true)]
+    pub(super) sql_client_ca: Option<PathBuf>,
+    /// The revocation lists of --sql-client-ca (PEM)
+    #[arg(
+        long,
+        value_name = "FILE",
+        requires = "sql_client_ca",
+        env = "QUORATE_SQL_CLIENT_CRL",
+        help_heading = "Clients",
+        hide_short_help = true
+    )]
+    pub(super) sql_client_crl: Option<PathBuf>,
+    /// A second SQL port, for load balancers that send the PROXY protocol (version 2)
+    #[arg(
+        long,
+        value_name = "ADDR",
+        requires = "sql_proxy_from",
+        env = "QUORATE_SQL_PROXY_ADDR",
+        help_heading = "Clients",
+        hide_short_help = true
+    )]
+    pub(super) sql_proxy_addr: Option<SocketAddr>,
+    /// The load balancers that may connect to --sql-proxy-addr: 10.0.0.9,10.0.1.0/28
+    #[arg(
+        long,
+        value_name = "NETWORKS",
+        value_delimiter = ',',
+        requires = "sql_proxy_addr",
+        env = "QUORATE_SQL_PROXY_FROM",
+        help_heading = "Clients",
+        hide_short_help = true
+    )]
+    pub(super) sql_proxy_from: Vec<String>,
     /// Ask for passwords on loopback, too
     #[arg(long, env = "QUORATE_REQUIRE_PASSWORD", help_heading = "Clients")]
     pub(super) require_password: bool,

@@ -134,6 +134,12 @@ impl StartArgs {
         let mut options = others.fold(options, ServerOptions::with_likely_name);
         options.require_passwords = self.require_password;
         options.trust_loopback = self.trust_loopback;
+        if let Some(certificates) = &self.sql_client_ca {
+            options = options.with_client_authority(certificates, self.sql_client_crl.clone());
+        }
+        if let Some(address) = self.sql_proxy_addr {
+            options = options.with_proxy(address, &self.sql_proxy_from);
+        }
         match (&self.sql_cert, &self.sql_key) {
             (Some(certificate), Some(key)) => options.with_certificate(certificate, key),
             _ => options,
@@ -189,6 +195,9 @@ pub fn run(context: &CommandContext, args: StartArgs) -> Result<(), Failure> {
 /// Fails if a port is taken, before anything is written to the directory.
 fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
     try_bind(TcpListener::bind, "SQL clients", "--sql-addr", args.sql_addr)?;
+    if let Some(address) = args.sql_proxy_addr {
+        try_bind(TcpListener::bind, "load balancers", "--sql-proxy-addr", address)?;
+    }
     if let HttpAddress::At(address) = args.http_addr {
         try_bind(TcpListener::bind, "HTTP", "--http-addr", address)?;
     }
@@ -200,10 +209,12 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
 
 /// Fails if a file of the certificate cannot be read, before anything is written to the directory.
 fn check_certificate(args: &StartArgs) -> Result<(), Failure> {
-    args.sql_cert.iter().chain(&args.sql_key).try_for_each(|path| {
-        let failed = |error| Failure::new(ExitStatus::Failed, format!("cannot read {}: {error}", path.display()));
-        std::fs::File::open(path).map(drop).map_err(failed)
-    })
+    [&args.sql_cert, &args.sql_key, &args.sql_client_ca, &args.sql_client_crl].into_iter().flatten().try_for_each(
+        |path| {
+            let failed = |error| Failure::new(ExitStatus::Failed, format!("cannot read {}: {error}", path.display()));
+            std::fs::File::open(path).map(drop).map_err(failed)
+        },
+    )
 }
 
 async fn serve(
