@@ -108,7 +108,8 @@ pub fn run() -> ExitCode {
     };
     let terminal = Terminal::detect(cli.global.color);
     let filter = std::env::var("QUORATE_LOG").ok();
-    logging::start(cli.command.log_level(&cli.global), filter.as_deref(), cli.global.log_format, &terminal);
+    let is_server = matches!(cli.command, Command::Start(_));
+    logging::start(cli.command.log_level(&cli.global), filter.as_deref(), is_server, cli.global.log_format, &terminal);
     let context = command::CommandContext { global: cli.global, terminal };
     let done = match cli.command {
         Command::Sql(args) => sql::run(&context, args),

@@ -3,8 +3,10 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, reason = "a test stops at the first surprise")]
 
 mod access;
+mod audit;
 mod backup;
 mod bench;
+mod certificates;
 mod commands;
 mod demo;
 mod faults;

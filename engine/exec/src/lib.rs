@@ -15,6 +15,8 @@
 //! | | `records` | rows that the cluster keeps beside the catalog |
 //! | | `memory`, `hashed` | the accounts that rows are charged to; rows in hash tables |
 //! | | `clock`, `notice`, `authority`, `settings` | timestamps; notices; the source of the current role; settings of a session |
+//! | | `audit` | the audit log |
+//! | | `hba` | access rules in the format of `pg_hba.conf` |
 //! | layout | `catalog`, `subscription` | the stored catalog and its cache; the stored rows of subscriptions |
 //! | | `cells`, `keys`, `layout` | the vector index; the keys of an index; the rows of a table as keys and values |
 //! | | `key_changes` | the way from the old primary key of a row to its new one |
@@ -46,6 +48,7 @@
 //! Invariant: an execution owns everything that it needs besides the transaction, so that a portal can be suspended.
 
 mod analyze;
+pub mod audit;
 mod authority;
 pub mod backup;
 mod broadcast;
@@ -65,6 +68,7 @@ mod estimate;
 mod eval;
 mod function;
 mod hashed;
+pub mod hba;
 pub mod history;
 mod key_changes;
 mod key_spans;
@@ -109,13 +113,14 @@ pub use cells::{SessionVectorNotes, VectorIndexes};
 pub use clock::{pg_to_wall, wall_to_pg};
 pub use cursor_tables::{enter_cursor_tables, held_tables};
 pub use ddl::access::password;
+pub use ddl::limits::REPLICA_OVERHEAD_BYTES;
 pub use ddl::{CatalogChange, DdlContext, reopen_abandoned_table, run_ddl};
 pub use dml::{Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
 pub use estimate::EstimateEvaluator;
 pub use eval::{Context, Env, EvalEffects, SessionInfo, SessionSequences};
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;
-pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
+pub use memory::{MemoryCharge, QueryMemory, SessionMemory, TransitCharge, TransitSize};
 pub use notice::{Notice, Severity};
 pub use operator::{RowReader, UndecodedCell, UndecodedRows};
 pub use point::{PointQueryOutcome, PointQueryRunner};

@@ -1,10 +1,13 @@
 //! The top layer's implementation of [`Upcalls`].
 
 use crate::Row;
+use crate::audit::describe_token;
 use crate::cluster::call::ClusterCall;
 use crate::cluster::{text, txn_status};
-use crate::eval::{CallTransaction, Context, Env, NestedFuture, SessionFunctionCall, TriggerCall, Upcalls};
-use crate::function::{privilege, session};
+use crate::eval::{
+    CallTransaction, Context, Env, NestedFuture, SessionFunctionCall, SessionInfo, TriggerCall, Upcalls,
+};
+use crate::function::{hba, privilege, session};
 use crate::routine::{self, Invocation};
 use crate::sequence;
 use crate::system;
@@ -91,18 +94,66 @@ impl ClusterCall {
     /// Performs the call.
     async fn perform(&self, context: &mut Context<'_>) -> Result<Value> {
         let (cluster, client) = (context.env.facts.cluster.clone(), context.client);
+        let facts = context.env.facts.clone();
+        let audit = &facts.state.audit;
+        let role = &*facts.actor.name;
         match self {
             ClusterCall::Session(call) => call.perform(context).await,
             ClusterCall::History(call) => call.perform(context).await,
             ClusterCall::Monitor(call) => call.perform(context).await,
-            ClusterCall::CreateJoinToken => cluster.create_join_token().await.map(text),
-            ClusterCall::RevokeJoinToken(id) => cluster.revoke_join_token(id).await.map(Value::Bool),
-            ClusterCall::Decommission(node, leaves) => cluster.decommission(*node, *leaves).await.map(|()| text("")),
-            ClusterCall::RemoveNode(node) => cluster.remove_node(*node).await.map(|()| text("")),
-            ClusterCall::DrainNode(node) => cluster.drain(*node).await.map(|()| text("")),
-            ClusterCall::SetSetting(name, value) => cluster.set_cluster_setting(name, value).await.map(|()| text("")),
+            ClusterCall::CreateJoinToken => {
+                let describe = |token: Option<&String>| {
+                    token.and_then(|it| it.parse().ok()).as_ref().map(describe_token).unwrap_or_default()
+                };
+                audit
+                    .record_cluster_change(role, "create_join_token", cluster.create_join_token(), describe)
+                    .await
+                    .map(text)
+            }
+            ClusterCall::RevokeJoinToken(id) => {
+                // Any other argument than the id of a token may be the token itself.
+                let describe = |found: Option<&bool>| match found {
+                    Some(true) => format!("token {id}"),
+                    Some(false) => "no such token".to_owned(),
+                    None => String::new(),
+                };
+                audit
+                    .record_cluster_change(role, "revoke_join_token", cluster.revoke_join_token(id), describe)
+                    .await
+                    .map(Value::Bool)
+            }
+            ClusterCall::Decommission(node, leaves) => {
+                let command = if *leaves { "decommission_node" } else { "recommission_node" };
+                change_cluster(&facts, command, format!("node {node}"), cluster.decommission(*node, *leaves)).await
+            }
+            ClusterCall::RemoveNode(node) => {
+                change_cluster(&facts, "remove_node", format!("node {node}"), cluster.remove_node(*node)).await
+            }
+            ClusterCall::DrainNode(node) => {
+                change_cluster(&facts, "drain_node", format!("node {node}"), cluster.drain(*node)).await
+            }
+            ClusterCall::SetSetting(name, value) => {
+                let change = cluster.set_cluster_setting(name, value);
+                change_cluster(&facts, "set_cluster_setting", format!("{name} = {value}"), change).await
+            }
+            ClusterCall::SetHbaRules(given) => {
+                let change = hba::replace_rules(client, &facts, given.as_deref());
+                audit.record_cluster_change(role, "set_hba_rules", change, |_| given.clone().unwrap_or_default()).await
+            }
+            ClusterCall::HbaRules => hba::read_text(client).await,
             ClusterCall::CaCertificate => cluster.authority().await.map(text),
             ClusterCall::TxnStatus(token) => txn_status(client, token).await.map(|status| text(status.to_string())),
         }
     }
+}
+
+/// Awaits a function that changes the cluster and returns nothing, and writes it to the audit log.
+async fn change_cluster(
+    facts: &SessionInfo,
+    function: &'static str,
+    detail: String,
+    change: BoxFuture<'_, Result<()>>,
+) -> Result<Value> {
+    facts.state.audit.record_cluster_change(&facts.actor.name, function, change, |_| detail.clone()).await?;
+    Ok(text(""))
 }

@@ -12,10 +12,13 @@
 //! | metrics           | open              | password of a member of `pg_monitor`; TLS from other machines |
 //! | console           | login             | login; TLS from other machines |
 //!
+//! The cluster's access rules apply wherever a visitor names a role; `logins.rs` says how.
+//!
 //! Invariant: the console shows a role nothing that it may not read in SQL.
 //! Invariant: a GET changes nothing; a POST needs our origin and, but for the login, the token of the visitor's pages.
 //! Invariant: pages load nothing from elsewhere, and hold no inline script.
 
+mod audit;
 mod certificate;
 mod console;
 mod listener;

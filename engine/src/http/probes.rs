@@ -1,7 +1,8 @@
 //! The answers for machines: `/livez`, `/readyz` and `/metrics`.
 
+use super::audit::{log_login, log_refusal_reason};
 use super::listener::HttpListenerState;
-use super::logins::MetricsAccess;
+use super::logins::{MetricsAccess, NO_MONITOR_REFUSAL, WRONG_PASSWORD_REFUSAL};
 use super::routes::{HttpPeer, HttpResponse, response_with_type, text_response, with_header};
 use crate::node::Node;
 use hyper::StatusCode;
@@ -77,14 +78,25 @@ pub(super) async fn metrics(
         let given =
             authorization.strip_prefix("Basic ").and_then(base64_decode).and_then(|it| String::from_utf8(it).ok());
         let access = match given.as_deref().and_then(|given| given.split_once(':')) {
-            Some((role, password)) => site.logins.check_monitor(node, visitor.from, role, password).await,
+            Some((role, password)) => {
+                let access = site.logins.check_monitor(node, visitor, role, password).await;
+                match access {
+                    MetricsAccess::Granted => log_login(node, visitor, role, "password"),
+                    MetricsAccess::Forbidden => log_refusal_reason(visitor, Some(role), NO_MONITOR_REFUSAL),
+                    MetricsAccess::Unauthorized => log_refusal_reason(visitor, Some(role), WRONG_PASSWORD_REFUSAL),
+                    // The check of the access rules has logged it.
+                    MetricsAccess::Refused(_) => {}
+                }
+                access
+            }
             None => MetricsAccess::Unauthorized,
         };
         match access {
             MetricsAccess::Granted => {}
             MetricsAccess::Forbidden => {
-                return text_response(StatusCode::FORBIDDEN, "This role is no member of pg_monitor.");
+                return text_response(StatusCode::FORBIDDEN, NO_MONITOR_REFUSAL);
             }
+            MetricsAccess::Refused(refusal) => return text_response(StatusCode::FORBIDDEN, refusal.message()),
             MetricsAccess::Unauthorized => {
                 let refusal = text_response(
                     StatusCode::UNAUTHORIZED,

@@ -1,8 +1,9 @@
 //! From a request to its answer: the checks that every request passes, and the paths.
 
+use super::audit::{log_login, log_refusal_reason};
 use super::console::{self, FormFields};
 use super::listener::{HostNode, HttpListenerState};
-use super::logins::ConsoleLogin;
+use super::logins::{ConsoleLogin, WRONG_PASSWORD_REFUSAL};
 use super::probes;
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -64,6 +65,9 @@ async fn route(site: &HttpListenerState, visitor: HttpPeer, request: Request<Inc
         _ => {}
     }
     if !visitor.uses_tls && !visitor.from.is_loopback() {
+        if is_login(&head) {
+            log_refusal_reason(visitor, None, "Other machines need TLS.");
+        }
         return text_response(
             StatusCode::FORBIDDEN,
             "Other machines need TLS: use https:// with the same host and port.",
@@ -75,8 +79,7 @@ async fn route(site: &HttpListenerState, visitor: HttpPeer, request: Request<Inc
             "This is not a name of the node. Start it with --sql-name NAME.",
         );
     }
-    let gateway = node.as_ref().map(crate::Node::gateway);
-    let login = site.logins.find(header_value(&head, header::COOKIE), gateway.as_deref()).await;
+    let login = site.logins.find(header_value(&head, header::COOKIE), node.as_ref(), visitor).await;
     match (&head.method, path, &node, login) {
         (&Method::POST, _, _, login) => post(site, visitor, &head, body, login).await,
         (&Method::GET | &Method::HEAD, "/metrics", Some(node), _) => {
@@ -151,19 +154,36 @@ async fn log_in(site: &HttpListenerState, visitor: HttpPeer, form: &FormFields) 
     let (cookie, refusal) = match (form.get("ticket"), site.node()) {
         ("", Some(node)) => {
             let given = ["role", "database", "password"].map(|name| form.get(name));
-            (
-                site.logins.log_in_by_password(&node.gateway(), visitor.from, given).await,
-                "This role does not log in with this password.",
-            )
+            (site.logins.log_in_by_password(&node.gateway(), visitor, given).await, WRONG_PASSWORD_REFUSAL)
         }
-        (ticket, _) => {
-            (site.logins.log_in_by_ticket(ticket), "This address has been used, or is older than ten minutes.")
-        }
+        (ticket, node) => (
+            site.logins.log_in_by_ticket(node.as_ref(), visitor, ticket).await,
+            "This address has been used, or is older than ten minutes.",
+        ),
     };
-    let Some(cookie) = cookie else { return html_response(StatusCode::FORBIDDEN, console::login_page(Some(refusal))) };
+    let refuse = |why: &str| html_response(StatusCode::FORBIDDEN, console::login_page(Some(why)));
+    let (role, method) =
+        if form.get("ticket").is_empty() { (form.get("role"), "password") } else { ("root", "ticket") };
+    let cookie = match cookie {
+        Ok(Some(cookie)) => cookie,
+        Ok(None) => {
+            log_refusal_reason(visitor, Some(role), refusal);
+            return refuse(refusal);
+        }
+        // The check of the access rules has logged it.
+        Err(error) => return refuse(error.message()),
+    };
+    if let Some(node) = site.node() {
+        log_login(&node, visitor, role, method);
+    }
     let secure = if visitor.uses_tls { "; Secure" } else { "" };
     let cookie = format!("{}={cookie}; Path=/; HttpOnly; SameSite=Strict{secure}", site.logins.cookie_name);
     with_header(redirect_response("/"), header::SET_COOKIE, &cookie)
+}
+
+/// Whether a request brings a password or a ticket.
+fn is_login(head: &Parts) -> bool {
+    head.headers.contains_key(header::AUTHORIZATION) || head.method == Method::POST && head.uri.path() == "/login"
 }
 
 /// Whether a Host header names this node. A page of another site can reach it only under that site's name, by making the name

@@ -52,8 +52,9 @@ impl Node {
 }
 
 impl NodeInner {
-    /// Takes the level from settings that have just been read from the cluster.
-    pub(super) fn adopt_default_isolation(&self, stored: &ClusterSettingValues) {
+    /// Takes the level, and the settings of the audit log, from settings that have just been read from the cluster.
+    pub(super) fn adopt_session_defaults(&self, stored: &ClusterSettingValues) {
+        self.adopt_audit_settings(stored);
         let mut level = self.default_level.lock();
         // The value is never removed, so a read without one may only be older.
         (level.stored, level.is_read) = (stored.get(SETTING_NAME).copied().or(level.stored), true);
@@ -62,7 +63,7 @@ impl NodeInner {
     /// The level of new sessions, unless it is the built-in one.
     pub(super) async fn isolation_for_new_sessions(&self) -> Result<Option<&'static str>> {
         if !self.default_level.lock().is_read {
-            self.adopt_default_isolation(&self.membership.settings().await?);
+            self.adopt_session_defaults(&self.membership.settings().await?);
         }
         Ok(Some(self.effective_isolation_level()).filter(|level| *level != LEVELS[0]))
     }
@@ -87,10 +88,8 @@ impl NodeInner {
         let Some(own) = own.filter(|_| self.running.store.version().has(Feature::DefaultIsolation)) else {
             return Ok(());
         };
-        let offer = |stored: ClusterSettingValues| -> ClusterSettingValues {
-            [(SETTING_NAME.to_owned(), own)].into_iter().chain(stored).collect()
-        };
-        self.adopt_default_isolation(&self.membership.change_settings(offer).await?);
+        let offered = [(SETTING_NAME.to_owned(), own)].into();
+        self.adopt_session_defaults(&self.offer_settings(&offered, |_| show(Some(own)).to_owned()).await?);
         self.default_level.lock().own = None;
         let (own, stored) = (show(Some(own)), self.effective_isolation_level());
         if own != stored {

@@ -26,11 +26,12 @@
 //! | `health/` | finds sick nodes and cut links; status, metrics and warnings for operators; the scrub and CHECK |
 //! | `faults.rs` | cut links and a slow disk on purpose |
 //! | `upkeep/` | periodic work: ticks, the address book, old versions, certificates, disk space |
-//! | `settings.rs`, `passwords.rs`, `isolation.rs` | the settings of the cluster |
+//! | `settings.rs`, `passwords.rs`, `isolation.rs`, `audit.rs` | the settings of the cluster |
 //!
 //! Invariant: only this module knows all layers; it holds no protocol logic of its own.
 //! Invariant: every task and thread of a node ends before [`Node::shutdown`] returns.
 
+mod audit;
 mod dispatch;
 mod faults;
 mod health;
@@ -47,6 +48,8 @@ mod start;
 mod upkeep;
 
 pub use health::metrics::Metrics;
+#[doc(hidden)]
+pub use health::metrics::count_lost_log_line;
 pub use health::outage::Outage;
 #[doc(hidden)]
 pub use health::outage::OutageReport;
@@ -62,6 +65,8 @@ pub use membership::recover::{Recovery, RecoveryPlan};
 pub use memory::MemoryBudget;
 pub use options::{MemoryStorage, Network, NodeOptions, Storage};
 pub use placement::Locality;
+#[doc(hidden)]
+pub use quorate_exec::audit::AUDIT_TARGET;
 pub use quorate_net::token::JoinToken;
 pub use settings::ClusterSettings;
 pub use snapshots::RAFT as RAFT_MESSAGE;
@@ -132,6 +137,8 @@ pub(crate) struct NodeInner {
     passwords: Mutex<passwords::ListenerAuthState>,
     /// Held for a copy.
     default_level: Mutex<isolation::DefaultIsolationSetting>,
+    /// The cluster's settings of the audit log, as last read. Held for one look or change.
+    audit_settings: Mutex<audit::AuditSettingValues>,
     stranger: watch::Receiver<Option<health::warnings::ForeignClusterDial>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].
@@ -301,7 +308,9 @@ impl Node {
     /// The node has no network, or the catalog cannot be written now.
     #[crate::boxed]
     pub async fn create_join_token(&self) -> Result<JoinToken> {
-        self.inner.membership.create_token(self.inner.announced_addresses()).await
+        let token = self.inner.membership.create_token(self.inner.announced_addresses()).await?;
+        quorate_exec::audit::log_node_change("create_join_token", &quorate_exec::audit::describe_token(&token));
+        Ok(token)
     }
 
     /// Whether any token made before may still be used.

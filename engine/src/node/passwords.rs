@@ -60,7 +60,7 @@ impl NodeInner {
     pub(super) async fn password_setting(&self) -> Result<bool> {
         let stored = self.membership.settings().await?;
         // The session that is logging in gets the newest level without a request of its own.
-        self.adopt_default_isolation(&stored);
+        self.adopt_session_defaults(&stored);
         Ok(stored.contains_key(SETTING_NAME))
     }
 

@@ -7,6 +7,8 @@
 use super::NodeInner;
 use super::options::DEFAULT_RETENTION;
 use crate::error::{Error, Result, SqlState};
+use parking_lot::Mutex;
+use quorate_exec::audit::log_node_change;
 use quorate_exec::cluster::SettingStatus;
 use quorate_exec::settings::SettingUnit;
 use std::collections::BTreeMap;
@@ -126,7 +128,8 @@ impl ClusterSettingDefinition {
 pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
     let all = || DEFINITIONS.into_iter().chain([HOLD_LIMIT_SETTING, MERGE_AFTER_SETTING, INLINE_ROW_SIZE_SETTING]);
     let Some(definition) = all().find(|definition| definition.name == name) else {
-        let names = all().map(|definition| definition.name).collect::<Vec<_>>().join(", ");
+        let audit_names = super::audit::DEFINITIONS.map(|definition| definition.name);
+        let names = all().map(|definition| definition.name).chain(audit_names).collect::<Vec<_>>().join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
             .with_hint(format!(
                 "The settings are: {names}, {}, {}, {}.",
@@ -164,6 +167,11 @@ impl ClusterSettings {
         let millis = |time: Option<Duration>| time.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
         let factor = self.replication_factor.map(u64::from);
         DEFINITIONS.into_iter().zip([factor, millis(self.retention), millis(self.dead_node_timeout), self.range_size])
+    }
+
+    fn show(&self, name: &str) -> String {
+        let named = self.definitions_with_values().find(|(definition, _)| definition.name == name);
+        named.map(|(definition, value)| definition.show(value)).unwrap_or_default()
     }
 
     pub(super) fn values(&self) -> ClusterSettingValues {
@@ -233,13 +241,33 @@ impl NodeInner {
         }
     }
 
+    /// Stores those of the `offered` values that the cluster lacks, and logs each as `show` prints it. Returns all
+    /// stored values.
+    pub(super) async fn offer_settings(
+        &self,
+        offered: &ClusterSettingValues,
+        show: impl Fn(&str) -> String,
+    ) -> Result<ClusterSettingValues> {
+        let before = Mutex::new(ClusterSettingValues::new());
+        let offer = |stored: ClusterSettingValues| {
+            before.lock().clone_from(&stored);
+            offered.clone().into_iter().chain(stored).collect()
+        };
+        let stored = self.membership.change_settings(offer).await?;
+        let before = before.into_inner();
+        for name in offered.keys().filter(|name| !before.contains_key(*name)) {
+            log_node_change("set_cluster_setting", &format!("{name} = {}", show(name)));
+        }
+        Ok(stored)
+    }
+
     /// Makes this node's values the cluster's where it has none, and warns of those that differ.
     pub(super) async fn propose_settings(&self) -> Result<()> {
         let own = self.own_settings.values();
         if own.is_empty() {
             return Ok(());
         }
-        let stored = self.membership.change_settings(|stored| own.clone().into_iter().chain(stored).collect()).await?;
+        let stored = self.offer_settings(&own, |name| self.own_settings.show(name)).await?;
         for (definition, own) in self.own_settings.definitions_with_values() {
             let (name, stored) = (definition.name, stored.get(definition.name).copied());
             if own.is_some() && own != stored {

@@ -7,7 +7,7 @@
 //!  COPY messages outside of a COPY    skipped: the client did not know yet that its COPY had failed
 //! ```
 //! The messages of a prepared statement are answered where they lie in the buffer, and all but Execute by plain calls. Any other
-//! message, and any that fails or must wait, is taken out as a [`Frame`] and dispatched.
+//! message, and any that fails or must wait, is taken out as a [`Frame`] and dispatched. A long one first waits for its memory.
 //!
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 
@@ -28,6 +28,7 @@ use futures::future::BoxFuture;
 use futures::future::{OptionFuture, join};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
+use quorate_exec::TransitCharge;
 use quorate_net::long_work;
 use std::future::{poll_fn, ready};
 use std::pin::Pin;
@@ -38,8 +39,8 @@ use std::time::Duration;
 /// How long a session that is being drained waits for its client's next request.
 const DRAIN_IDLE_GRACE: Duration = Duration::from_millis(250);
 
-/// Resolves with the reason if a COPY is stopped while it waits for data.
-type CopyStopSignal<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
+/// Resolves with the reason if a COPY or a long message is stopped while it waits for data.
+type StopSignal<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
 
 /// The end of a wait for the client.
 pub(super) enum ClientEvent {
@@ -65,6 +66,8 @@ pub(super) struct ClientConnection {
     pub(super) plain: TypeContext,
     /// The emptied list of an earlier portal's parameters, for the next Bind.
     pub(super) spare_params: Vec<Value>,
+    /// The charge for the message that is being dispatched, if that is long.
+    pub(super) message_charge: Option<TransitCharge>,
     /// Each resolves once, when a reason to end appears. They stay registered, which spares each wait for the client that.
     alarms: FuturesUnordered<BoxFuture<'static, ()>>,
 }
@@ -79,6 +82,7 @@ impl ClientConnection {
     ) -> ClientConnection {
         session.enable_stored_value_exchange();
         output.statement = session.cancel_handle();
+        output.memory = Some(session.memory().clone());
         let (drained, terminated) = (
             seat.clone().wait_until(RegistryEntry::is_draining),
             seat.clone().wait_until(RegistryEntry::is_terminating),
@@ -99,12 +103,16 @@ impl ClientConnection {
             skipping: false,
             plain: TypeContext::default(),
             spare_params: Vec::new(),
+            message_charge: None,
         }
     }
 
     /// Serves the client until it disconnects or is disconnected.
     pub(super) async fn serve(mut self) {
         let ending = self.run().await;
+        if let Err(Disconnect::Fatal(error)) = &ending {
+            self.session.audit_reported_error(error);
+        }
         // The rollback may wait for unreachable nodes, longer than the listener waits for this connection. So the
         // reason is sent concurrently with it, and only the closing waits for it.
         let tell = async {
@@ -136,8 +144,11 @@ impl ClientConnection {
                 self.output.flush_if_requested().await?;
                 poll_fn(|task| self.poll_client(task)).await?;
             } else {
-                let ClientEvent::Frame(frame) = self.next_frame(None).await? else { return Ok(()) };
-                self.dispatch(frame).await?;
+                let ClientEvent::Frame(frame) = self.next_frame(None, true).await? else { return Ok(()) };
+                match frame.rest {
+                    None => self.dispatch(frame).await?,
+                    Some(rest) => self.dispatch_long_message(frame, rest).await?,
+                }
             }
         }
     }
@@ -147,7 +158,7 @@ impl ClientConnection {
         while !self.skipping
             && !self.output.is_full()
             && self.output.encoding == Encoding::Utf8
-            && let Some((kind, body)) = self.input.peek_first_frame(unread)?
+            && let Some((kind, body)) = self.input.peek_first_frame(unread)
         {
             let length = MESSAGE_HEADER_BYTES + body.len();
             let is_answered = match kind {
@@ -186,15 +197,15 @@ impl ClientConnection {
         }
     }
 
-    /// Waits for the next message. A COPY waits until it is `stopped`; between statements the session's idle time-out
-    /// applies.
+    /// Waits for the next message or piece. The wait may be `stopped`. If the session is `idle`, which it is not
+    /// during a COPY, its idle time-out applies.
     pub(super) async fn next_frame(
         &mut self,
-        mut stopped: Option<CopyStopSignal<'_>>,
+        mut stopped: Option<StopSignal<'_>>,
+        idle: bool,
     ) -> ConnectionResult<ClientEvent> {
-        let idle = stopped.is_none();
         loop {
-            if let Some(frame) = self.input.take_frame()? {
+            if let Some(frame) = self.input.take_frame_or_piece()? {
                 let goodbye = frame.kind == frontend::TERMINATE_TAG;
                 return Ok(if goodbye {
                     ClientEvent::Goodbye
@@ -237,7 +248,7 @@ impl ClientConnection {
         Err(Disconnect::Fatal(session_terminated_error()))
     }
 
-    async fn dispatch(&mut self, frame: Frame) -> ConnectionResult<()> {
+    pub(super) async fn dispatch(&mut self, frame: Frame) -> ConnectionResult<()> {
         if self.names.just_bound.is_some() {
             let outcome = self.start_bound_portal(&frame).await;
             self.report_if_failed(outcome)?;
@@ -262,8 +273,9 @@ impl ClientConnection {
     }
 
     /// Sends the error of a message of the extended protocol, if it has failed.
-    fn report_if_failed(&mut self, outcome: ExtendedResult) -> ConnectionResult<()> {
+    pub(super) fn report_if_failed(&mut self, outcome: ExtendedResult) -> ConnectionResult<()> {
         let Err(failure) = outcome else { return Ok(()) };
+        self.session.audit_reported_error(&failure.error);
         self.send_notices()?;
         self.output.error(ErrorSeverity::Error, &failure.error, failure.sql.as_deref())?;
         self.session.fail();
@@ -302,7 +314,10 @@ impl ClientConnection {
         self.skipping = false;
         match self.session.sync().await {
             Ok(()) => Ok(()),
-            Err(error) => self.output.error(ErrorSeverity::Error, &error, None),
+            Err(error) => {
+                self.session.audit_reported_error(&error);
+                self.output.error(ErrorSeverity::Error, &error, None)
+            }
         }
     }
 

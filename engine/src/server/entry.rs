@@ -7,7 +7,8 @@
 //!   through a balancer  TLS and password                          TLS and password
 //! ```
 //! A pooler or a tunnel makes every client look local, so a listener that others can reach admits none without a
-//! password.
+//! password. If the cluster has access rules, the matching rule decides between a password, a certificate and a refusal,
+//! also on a loopback listener. Only the local clients of [`TrustPolicy::Always`] are exempt from them.
 
 use super::certificate::ServerCertificates;
 use super::client_certificate::ClientAuthorities;
@@ -19,13 +20,14 @@ use super::options::ServerOptions;
 use super::output::MessageWriter;
 use super::password::{PasswordAuthenticator, UnverifiedLogin};
 use super::pending::{PendingLogin, PendingLogins};
-use super::proxy::Network;
 use super::registry::{ConnectionRegistry, RegistrationGuard};
 use super::socket::split;
 use super::startup::{ClientOrigin, ConnectionPurpose, NewClient, StartupParameters};
 use crate::error::{Error, SqlState};
 use crate::session::{Gateway, Session, StartupParams};
+use quorate_exec::audit::{AuditEvent, AuditLine};
 use quorate_exec::cluster::TrustPolicy;
+use quorate_exec::hba::{AuthMethod, HbaConnection, IpNetwork};
 use quorate_exec::monitor::ClientPeer;
 use quorate_exec::settings::SettingUnit;
 use socket2::{SockRef, TcpKeepalive};
@@ -50,7 +52,7 @@ pub(super) struct ClientAdmission {
     /// None if clients are not asked for certificates.
     pub(super) authorities: Option<ClientAuthorities>,
     /// The networks from which the PROXY protocol is accepted.
-    pub(super) balancers: Vec<Network>,
+    pub(super) balancers: Vec<IpNetwork>,
     pub(super) passwords: PasswordAuthenticator,
     /// The trust in clients that come through no load balancer.
     pub(super) trust: TrustPolicy,
@@ -214,7 +216,7 @@ impl ClientAdmission {
 
         let admitted = async {
             client.room.check(0).map_err(Disconnect::Fatal)?;
-            let method = self.authenticate(&wish.user, &client, &session, &mut input, output).await?;
+            let method = self.authenticate(&wish.user, &client, &mut session, &mut input, output).await?;
             output.authentication_ok();
             let place = self.start_session(&mut session, &client, wish.replicates).await.map_err(Disconnect::Fatal)?;
             Ok((method, place))
@@ -224,7 +226,7 @@ impl ClientAdmission {
                 log_refused_login(origin, Some((&wish.user, &wish.database)), error);
             }
         })?;
-        tracing::debug!(method, "a client has logged in");
+        session.audit_login(method);
         let (process_id, secret) = session.key();
         output.backend_key_data(process_id, secret);
         Ok(OpenedConnection { input, session, place, replicates: wish.replicates })
@@ -272,13 +274,24 @@ impl ClientAdmission {
         &self,
         role: &str,
         client: &ConnectingClient,
-        session: &Session,
+        session: &mut Session,
         input: &mut MessageReader,
         output: &mut MessageWriter,
     ) -> ConnectionResult<&'static str> {
         let origin = &client.origin;
-        if !self.needs_password(origin).await.map_err(Disconnect::Fatal)? {
+        if self.trust == TrustPolicy::Always && !origin.is_proxied {
             return Ok("trust");
+        }
+        let needs_password = self.needs_password(origin).await.map_err(Disconnect::Fatal)?;
+        let connection = HbaConnection {
+            address: origin.from.ip(),
+            uses_tls: origin.shown.is_some(),
+            certificate_name: origin.certificate_name.clone(),
+        };
+        match session.check_hba_rules(connection).await.map_err(Disconnect::Fatal)? {
+            Some(AuthMethod::Certificate) => return Ok("cert"),
+            None if !needs_password => return Ok("trust"),
+            Some(AuthMethod::Password) | None => {}
         }
         if origin.shown.is_none() && !origin.is_local() {
             let message =
@@ -296,6 +309,8 @@ impl ClientAdmission {
 
 /// Logs a refusal, with the role and the database if the client has named them.
 fn log_refused_login(origin: &ClientOrigin, names: Option<(&str, &str)>, error: &Error) {
-    let (role, database) = names.unzip();
-    tracing::info!(role, database, from = %origin.from, reason = error.message(), "a login was refused");
+    let (user, database) = names.unzip();
+    let address = Some(origin.from.ip());
+    AuditLine { event: AuditEvent::LoginRefused, user, database, address, error: Some(error), ..Default::default() }
+        .write();
 }

@@ -19,16 +19,21 @@ const ALL_TEXT_FORMATS: WireFormats = WireFormats::All(WireFormat::Text);
 impl ClientConnection {
     /// Runs a text and sends its results, up to ReadyForQuery.
     pub(super) async fn handle_simple_query(&mut self, body: &[u8]) -> ConnectionResult<()> {
-        self.names.remove_statement("");
-        if let Some(portal) = self.names.remove_portal("") {
-            self.close_portal(portal.progress).await;
-        }
+        self.drop_unnamed_objects().await;
         let succeeded = match frontend::parse_query(body) {
             Ok(sql) if self.replicates && is_command(sql) => box_in_place(|| self.run_command(sql)).await?,
             Ok(sql) => self.run_query_string(sql).await?,
             Err(error) => self.fail_simple_query(&error, None)?,
         };
         self.finish_simple_query(succeeded).await
+    }
+
+    /// A text ends the unnamed statement and the unnamed portal.
+    pub(super) async fn drop_unnamed_objects(&mut self) {
+        self.names.remove_statement("");
+        if let Some(portal) = self.names.remove_portal("") {
+            self.close_portal(portal.progress).await;
+        }
     }
 
     /// The end of a text or of a function call: nothing implicit stays open.
@@ -65,6 +70,7 @@ impl ClientConnection {
     }
 
     pub(super) fn fail_simple_query(&mut self, error: &Error, sql: Option<&str>) -> ConnectionResult<bool> {
+        self.session.audit_reported_error(error);
         self.send_notices()?;
         self.output.error(ErrorSeverity::Error, error, sql)?;
         self.session.fail();
@@ -125,6 +131,13 @@ impl<'a> MessageSink<'a> {
         self.ending.map_or(Ok(self.effects), Err)
     }
 
+    /// Writes a full buffer. A text may hold millions of statements, whose answers must not pile up.
+    #[crate::boxed]
+    async fn flush(&mut self) -> Result<(), Error> {
+        let flow = self.output.flush().await;
+        self.check(flow)
+    }
+
     /// Remembers why the connection ends, and stops the statement.
     fn check<T>(&mut self, flow: ConnectionResult<T>) -> Result<T, Error> {
         flow.map_err(|ending| {
@@ -155,7 +168,7 @@ impl ResultSink for MessageSink<'_> {
         };
         for row in rows {
             self.output.data_row(&row, &columns, &self.declared, &ALL_TEXT_FORMATS, &self.context);
-            self.output.check_row_encoding()?;
+            self.output.take_row_error()?;
             if self.output.is_full() {
                 let flow = self.output.flush_buffered_rows().await;
                 self.check(flow)??;
@@ -181,7 +194,7 @@ impl ResultSink for MessageSink<'_> {
         self.columns = None;
         self.effects.record_statement(tag);
         self.output.command_complete(tag);
-        Ok(())
+        if self.output.is_full() { self.flush().await } else { Ok(()) }
     }
 
     async fn empty(&mut self) -> Result<(), Error> {
@@ -206,7 +219,8 @@ impl ResultSink for MessageSink<'_> {
 
     async fn notice(&mut self, notice: &Notice) -> Result<(), Error> {
         let flow = self.output.notice(notice);
-        self.check(flow)
+        self.check(flow)?;
+        if self.output.is_full() { self.flush().await } else { Ok(()) }
     }
 
     async fn token(&mut self, token: &str) -> Result<(), Error> {

@@ -10,6 +10,7 @@ use super::statement::execution::Execution;
 use super::{Prepared, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
 use quorate_exec::monitor::{ActivityState, FinishedStatement, SlowStatement, StatementStats};
+use quorate_exec::settings::StatementLogLevel;
 use quorate_net::runtime::Instant;
 use quorate_txn::ObjectLockGate;
 use std::sync::Arc;
@@ -44,6 +45,7 @@ impl Session {
     /// Notes the connection that the session serves.
     pub(crate) fn set_peer(&self, peer: quorate_exec::monitor::ClientPeer, server: std::net::IpAddr) {
         self.state.activity.set_peer(peer, server);
+        self.set_client_address(peer.client.ip());
     }
 
     /// Shows the text that the session begins to work on, which its statements may not repeat verbatim.
@@ -61,8 +63,11 @@ impl Session {
         if self.measure.shown.is_none() {
             self.publish_query_text(&prepared.sql);
         }
+        if self.settings.derived().log_statement != StatementLogLevel::None {
+            self.audit_statement(prepared);
+        }
         let Some(began) = self.measure.shown.take().filter(|_| !self.measure.is_off) else { return };
-        let text = prepared.sql.get(prepared.statement.start..prepared.statement.end).unwrap_or(&prepared.sql);
+        let text = prepared.statement_text();
         let (role, database) = (self.identity.current_role().0, self.database_id.0);
         let shape = self.gateway.monitor.shapes.stats_for(&prepared.shape, text, role, database);
         self.measure.running = Some(MeasuredStatement {
@@ -130,9 +135,14 @@ impl Session {
 
     /// Ends the measurement of the open statement, if there is one, with this number of rows.
     pub(super) fn end_open_measurement(&mut self, rows: Result<u64, &Error>) {
-        if self.measure.running.as_ref().is_some_and(|running| running.is_open) {
-            self.end_measurement(rows);
+        let Some(open) = self.measure.running.as_ref().filter(|running| running.is_open) else { return };
+        if let Err(error) = rows {
+            // An open statement without a stream of rows is a COPY FROM.
+            let level = if open.stream.is_some() { StatementLogLevel::All } else { StatementLogLevel::Mod };
+            let shape = open.shape.clone();
+            self.audit_error(level, shape.text(), error);
         }
+        self.end_measurement(rows);
     }
 
     /// Ends the measurement of the open statement, if it belongs to this stream.

@@ -16,8 +16,9 @@
 //!    the session    state.rs (the struct)   gateway.rs (shared by a node's sessions)   identity.rs, login.rs (roles)
 //!                   backends.rs (process ids)   cancel.rs   result.rs (columns, tags, notices)
 //!                   outage.rs (the waits that a cancel request ends only without a majority)
-//!                   activity.rs (its row of pg_stat_activity, and the counting of statements)
+//!                   activity.rs (its row of pg_stat_activity, and the counting of statements)   audit.rs (its log)
 //!    its state      settings.rs (SET, SHOW)   listen.rs (LISTEN)   temporary.rs (its temporary schema)
+//!    its client     transit.rs (the memory of long messages)
 //!    replication    sender.rs (slots and streams, for a replication connection)
 //!    statement/     prepares, plans and runs one statement
 //!    transaction/   begin and end, savepoints, prepared transactions, rights, commit tokens
@@ -50,6 +51,7 @@
 
 mod activity;
 mod admin;
+mod audit;
 mod backends;
 pub(crate) mod cancel;
 mod copy;
@@ -66,6 +68,7 @@ mod state;
 pub(super) mod statement;
 mod temporary;
 mod transaction;
+mod transit;
 
 pub(crate) use backends::Backends;
 #[doc(hidden)]

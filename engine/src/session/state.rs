@@ -1,12 +1,13 @@
 //! The state of a session: its identity, settings and open transaction.
 
 use super::activity::StatementMeasurement;
+use super::audit::AuditProgress;
 use super::backends::Backend;
 use super::cursor::SqlCursor;
 use super::identity::SessionRoles;
 use super::login::too_many_sessions_error;
 use super::statement::environment::EnvCache;
-use super::statement::named::NamedStatement;
+use super::statement::named::{ChargedText, NamedStatement};
 use super::statement::stamp::ValidatedPlanCache;
 use super::temporary::TemporarySchemaGuard;
 use super::transaction::block::TransactionBlock;
@@ -14,6 +15,7 @@ use super::transaction::commit_trace::LastCommit;
 use super::{CancelHandle, Gateway, Notice, Row};
 use crate::error::{Error, SqlState};
 use crate::sql::types::{ObjectKind, TextStyle};
+use quorate_exec::audit::SessionAudit;
 use quorate_exec::catalog::store;
 use quorate_exec::monitor::SessionActivity;
 use quorate_exec::settings::Settings;
@@ -27,11 +29,11 @@ use quorate_storage::mutation::planted;
 use quorate_txn::Attempt;
 use quorate_txn::jobs::Job;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// How long a login waits for the catalog. Its client cannot cancel yet.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// The bytes of a statement's text that its job keeps. An idle session still has its last job, and a cursor shares the text.
+const MAX_JOB_TEXT_BYTES: usize = 16 << 10;
 
 /// The role, database and settings that a client connects with.
 #[derive(Clone, Debug)]
@@ -82,6 +84,8 @@ pub struct Session {
     pub(crate) block: Option<TransactionBlock>,
     /// Named statements, from PREPARE or from the wire protocol.
     pub(super) prepared: BTreeMap<String, NamedStatement>,
+    /// The text of the last PREPARE, which further statements in it share.
+    pub(super) prepare_text: Weak<ChargedText>,
     pub(super) controls: super::statement::controls::ControlStatementCache,
     pub(crate) notices: Vec<Notice>,
     /// The cursors and statements as the running statement sees them, if it may look.
@@ -100,6 +104,7 @@ pub struct Session {
     /// The transaction that `job` is registered with.
     job_attempt: Option<Attempt>,
     pub(super) measure: StatementMeasurement,
+    pub(super) audit: AuditProgress,
     pub(super) memory: Arc<SessionMemory>,
     pub(crate) path: Arc<SearchPath>,
     pub(super) temporary: Option<TemporarySchemaGuard>,
@@ -117,6 +122,8 @@ pub struct Session {
     pub(super) told_token: Option<String>,
     /// Whether the last transaction block that ended was committed or prepared.
     pub(super) has_kept_block: bool,
+    /// The catalog that the access rules were checked with, until the next step of the login takes it.
+    pub(super) login_catalog: Option<Arc<CatalogView>>,
     /// Counts transactions, so that a COPY knows whether its own is still open.
     pub(super) serial: u64,
     /// Values of named types are exchanged as they are stored, not as text.
@@ -129,6 +136,7 @@ pub struct Session {
 impl Drop for Session {
     fn drop(&mut self) {
         self.state.close_cursor(None);
+        self.audit_logout();
     }
 }
 
@@ -147,23 +155,28 @@ impl Session {
         let backend = enters.then(|| gateway.backends.register(cancel.clone())).flatten();
         let process_id = backend.as_ref().map_or(params.process_id, |backend| backend.process_id);
         let user: Arc<str> = params.user.into();
+        let database: Arc<str> = params.database.into();
+        let audit = SessionAudit::new(user.clone(), database.clone(), process_id, memory.clone());
         Session {
             job: Job::new(process_id, user.clone(), Arc::default(), gateway.runtime.now()),
             job_attempt: None,
-            memory,
             state: Arc::new(SessionState::new(
                 gateway.client.clone(),
                 SessionActivity::new(gateway.monitor.clone()),
+                audit,
                 SessionStatistics::new(gateway.statistics.clone()),
                 quorate_exec::SessionVectorNotes::new(gateway.vectors.clone()),
                 gateway.hub.clone(),
                 Box::<SessionRoutines>::default(),
+                &memory,
             )),
+            memory,
             measure: StatementMeasurement::default(),
+            audit: AuditProgress::default(),
             gateway,
             user,
             identity: SessionRoles::default(),
-            database: params.database.into(),
+            database,
             database_id: DatabaseId::default(),
             process_id,
             backend,
@@ -171,6 +184,7 @@ impl Session {
             settings: Arc::new(settings),
             block: None,
             prepared: BTreeMap::new(),
+            prepare_text: Weak::new(),
             controls: Default::default(),
             notices: Vec::new(),
             lists: None,
@@ -190,6 +204,7 @@ impl Session {
             deadline: Default::default(),
             told_token: None,
             has_kept_block: false,
+            login_catalog: None,
             serial: 0,
             stored_values: false,
             streams: 0,
@@ -202,12 +217,7 @@ impl Session {
         if self.process_id == 0 {
             return Err(too_many_sessions_error());
         }
-        let unread = || {
-            self.gateway.read_catalog_in_background();
-            Err(Error::new(SqlState::RANGE_UNAVAILABLE, "the catalog cannot be read"))
-        };
-        let read = self.gateway.runtime.timeout(LOGIN_TIMEOUT, self.current_catalog()).await;
-        let mut view = read.unwrap_or_else(unread).map_err(|error| self.gateway.client_facing_error(error))?;
+        let mut view = self.take_login_catalog().await?;
         if view.databases().next().is_none() {
             store::bootstrap(&self.gateway.client).await?;
             view = self.current_catalog().await?;
@@ -242,6 +252,9 @@ impl Session {
         Arc::make_mut(&mut self.settings).set_fixed("cluster_version", version);
         if let Some(level) = self.gateway.cluster.default_isolation().await? {
             Arc::make_mut(&mut self.settings).set_default("default_transaction_isolation", level)?;
+        }
+        for (name, value) in self.gateway.cluster.audit_settings() {
+            Arc::make_mut(&mut self.settings).set_default(name, value)?;
         }
         self.apply_settings(&view, &role, database.id);
         let options = std::mem::take(&mut self.startup);
@@ -335,7 +348,13 @@ impl Session {
 
     /// Starts the job of a statement in the open transaction.
     pub(super) fn begin_job(&mut self, statement: Arc<str>, now: Instant) {
-        let statement = if planted("statement-text-copied") { Arc::from(&*statement) } else { statement };
+        let statement = if planted("statement-text-copied") {
+            Arc::from(&*statement)
+        } else if statement.len() > MAX_JOB_TEXT_BYTES {
+            Arc::from(&statement[..statement.floor_char_boundary(MAX_JOB_TEXT_BYTES)])
+        } else {
+            statement
+        };
         if self.job.is_running() {
             // A portal or a cursor still counts its rows there.
             self.job = Job::new(self.process_id, self.user.clone(), statement, now);

@@ -356,6 +356,12 @@ impl Session {
             self.join_transaction().await?;
             let (txn, view) = self.open_transaction()?;
             edit.apply(txn, &view, node, now).await?;
+            if let (Some(before), Some(after)) = (&edit.before, &edit.after)
+                && let Some(owner) = view.role(after.owner).filter(|owner| owner.id != before.owner)
+            {
+                let [name, owner] = [&after.name, &owner.name].map(|name| quorate_planner::catalog::quote_ident(name));
+                self.audit_change("ALTER SUBSCRIPTION", &format!("ALTER SUBSCRIPTION {name} OWNER TO {owner}"))?;
+            }
             self.announce_subscriptions().await;
             Ok(())
         }))

@@ -6,8 +6,8 @@ use std::path::Path;
 const FOLDER: &str = "engine/exec/src";
 
 /// From the bottom up, one layer in a line. The head of the crate describes them.
-const ORDER: &str = "broadcast change retry upgrade records memory hashed clock notice authority settings
-    catalog subscription cells keys layout key_changes program
+const ORDER: &str = "broadcast change retry upgrade records memory hashed clock notice authority settings audit
+    hba catalog subscription cells keys layout key_changes program
     notify monitor cluster statistics state
     eval spill key_spans sequence analyze estimate
     current_of cursor_tables monitor_call session_call history backup function system

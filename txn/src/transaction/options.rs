@@ -104,6 +104,13 @@ pub struct WriteMark {
     pub(super) relied: usize,
 }
 
+impl WriteMark {
+    /// Whether a rollback to this mark keeps all writes that precede `other`.
+    pub fn keeps_writes_before(self, other: WriteMark) -> bool {
+        other.writes <= self.writes
+    }
+}
+
 /// How a transaction was committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommitInfo {

@@ -222,6 +222,10 @@ pub trait ClusterInfo: Send + Sync {
     async fn default_isolation(&self) -> Result<Option<&'static str>> {
         Ok(None)
     }
+    /// The cluster's values of the audit log's settings, as far as they differ from the built-in ones.
+    fn audit_settings(&self) -> Vec<(&'static str, &'static str)> {
+        Vec::new()
+    }
     /// Records whether a listener of this node admits clients without a password.
     fn note_listener(&self, _trust: TrustPolicy) {}
     /// The conditions that need an operator.

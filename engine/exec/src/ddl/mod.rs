@@ -7,7 +7,8 @@
 //! Other transactions may write to the table meanwhile: see `backfill/`.
 //!
 //! ```text
-//!   core         writer.rs (descriptors), record.rs (edits that publications need), open_cursors.rs (tables in use)
+//!   core         writer.rs (descriptors), record.rs (edits that publications need), open_cursors.rs (tables in use),
+//!                limits.rs (the memory of the catalog)
 //!   stored SQL   definition.rs, resolve.rs
 //!   tables       table/, partition/, backfill/ (changes that read or rewrite all rows)
 //!   any object   name.rs, drop.rs
@@ -27,6 +28,7 @@ pub mod access;
 pub(crate) mod backfill;
 mod definition;
 mod drop;
+pub(crate) mod limits;
 mod name;
 pub(crate) mod object;
 mod open_cursors;
@@ -87,6 +89,8 @@ pub struct CatalogChange {
     pub splits: Vec<SplitRequest>,
     /// The temporary schema, if it was made for the session.
     pub temporary: Option<SchemaId>,
+    /// Whether it has changed roles, rights, owners or row security, which the audit log records.
+    pub changes_access: bool,
 }
 
 /// Runs a DDL statement.
@@ -161,6 +165,9 @@ async fn run_outside_txn_block(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> R
         && (*concurrently && !ddl_context.context.env.facts.catalog.is_temporary(table.schema)
             || !backfill::closing::is_small_and_idle(&mut ddl_context.context, table).await?)
     {
+        // The build commits in steps, so it is refused before it begins.
+        let facts = &ddl_context.context.env.facts;
+        limits::refuse_full_catalog(facts, &facts.catalog)?;
         backfill::online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
         return Ok(CatalogChange::default());
     }
@@ -265,7 +272,7 @@ async fn change_catalog_version(
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
         Ddl::SplitAt { table, index, rows, unpins } => {
-            splits = table::split::split_boundaries(writer.context, table, *index, rows, *unpins)?
+            splits = Box::pin(table::split::admit_boundaries(writer.context, table, *index, rows, *unpins)).await?
         }
         Ddl::Access(change) => Box::pin(run_access_change(&mut writer, change)).await?,
         Ddl::SetOwner { class, id, owner } => access::owner::set(&mut writer, (*class, *id), owner).await?,
@@ -279,7 +286,10 @@ async fn change_catalog_version(
         }
         lock_named_objects(&mut writer).await?;
     }
-    Ok(CatalogChange { temporary: writer.temporary, view: writer.finish().await?, rows, splits })
+    let CatalogWriter { temporary, changes_access, .. } = writer;
+    let change = CatalogChange { view: writer.finish().await?, rows, splits, temporary, changes_access };
+    limits::admit_statement(&ddl_context.context.env.facts, ddl, &view, &change)?;
+    Ok(change)
 }
 
 /// Blocks concurrent changes of the objects that the statement names, since they would abort this transaction.

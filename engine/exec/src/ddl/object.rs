@@ -224,7 +224,7 @@ async fn replace_sequence(writer: &mut CatalogWriter<'_, '_>, sequence: &Sequenc
         writer.update_descriptor(user, |_| ()).await?;
     }
     match ownership {
-        Some(ownership) => writer.put_ownership(ObjectClass::Sequence, id.0, ownership.as_ref().clone()).await,
+        Some(ownership) => writer.carry_over_ownership(ObjectClass::Sequence, id.0, ownership.as_ref().clone()).await,
         None => Ok(()),
     }
 }

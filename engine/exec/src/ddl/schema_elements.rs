@@ -27,7 +27,9 @@ pub async fn create(ddl_context: &mut DdlContext<'_>, schema: &Ddl, elements: &[
     for sql in elements {
         let rights = facts.rights.with_changes(&facts.catalog, &view);
         let ddl = plan(sql, (&view, &rights), &path, &ActingRole::new(&rights, facts.database_id, owner))?;
-        view = change_catalog_version(ddl_context, &ddl, view.clone(), Some(owner)).await?.view.unwrap_or(view);
+        let element = change_catalog_version(ddl_context, &ddl, view.clone(), Some(owner)).await?;
+        changed.changes_access |= element.changes_access;
+        view = element.view.unwrap_or(view);
     }
     Ok(CatalogChange { view: Some(view), ..changed })
 }

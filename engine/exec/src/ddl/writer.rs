@@ -14,8 +14,9 @@ use bytes::Bytes;
 use quorate_planner::catalog::access::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::access::rights::record_id;
 use quorate_planner::catalog::{
-    ActingRole, CatalogView, DatabaseId, Descriptor, Index, ObjectAddress, Ownership, OwnershipRecord, POSTGRES_ROLE,
-    RoleId, SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId, TableLinks,
+    ActingRole, CatalogEntryKind, CatalogView, DatabaseId, Descriptor, Index, ObjectAddress, Ownership,
+    OwnershipRecord, POSTGRES_ROLE, RoleId, SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId,
+    TableLinks,
 };
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
@@ -46,6 +47,8 @@ pub struct CatalogWriter<'w, 'a> {
     pub has_waited: bool,
     /// See [`super::backfill::closing::only_validates`].
     pub only_validates: bool,
+    /// Whether the statement has changed roles, rights, owners or row security, which the audit log records.
+    pub changes_access: bool,
     pub(super) edits: super::record::RecordedCatalogEdits,
     /// The sequences of the serial columns that this statement has added, each as far as it has numbered the existing
     /// rows.
@@ -73,6 +76,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             temporary: None,
             has_waited: false,
             only_validates: false,
+            changes_access: false,
             edits: Default::default(),
             serial_states: BTreeMap::new(),
             changed: false,
@@ -139,6 +143,12 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
 
     /// Changes the record of an object.
     pub async fn put_ownership(&mut self, class: ObjectClass, id: u32, ownership: Ownership) -> Result<()> {
+        self.changes_access = true;
+        self.carry_over_ownership(class, id, ownership).await
+    }
+
+    /// Like `put_ownership`, for the record of an object that has only got a new id.
+    pub async fn carry_over_ownership(&mut self, class: ObjectClass, id: u32, ownership: Ownership) -> Result<()> {
         interrupt::spend_and_yield(INTERRUPT_STEPS_PER_WRITE).await?;
         let place = record_id(class, id);
         self.lock_keys(vec![store::record_key(place)], LockMode::Update).await?;
@@ -146,8 +156,10 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     }
 
     fn put_record(&mut self, place: u32, record: OwnershipRecord) -> Result<()> {
-        self.context.txn.put(store::record_key(place), record.to_bytes()?);
+        let bytes = record.to_bytes()?;
         let mut view = self.view.as_ref().clone();
+        view.count_entry(place, CatalogEntryKind::Record, bytes.len());
+        self.context.txn.put(store::record_key(place), bytes);
         view.set_record(place, record);
         self.view = Arc::new(view);
         self.mark_changed(place);
@@ -219,7 +231,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             return Ok(());
         };
         if !self.context.client.version().has(Feature::Reliance) {
-            return self.store(&holder.to_descriptor()).await;
+            return self.store(&holder.to_descriptor()).await.map(drop);
         }
         self.used.insert(holder.id());
         Ok(())
@@ -272,17 +284,18 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         self.await_conflicting_txns(id.0, None).await
     }
 
-    /// Locks a descriptor and writes its row.
-    async fn store(&mut self, descriptor: &Descriptor) -> Result<()> {
+    /// Locks a descriptor and writes its row. Returns the bytes of the row.
+    async fn store(&mut self, descriptor: &Descriptor) -> Result<usize> {
         let (id, bytes) = (descriptor.id(), store::encode(self.context.client, descriptor)?);
         self.await_conflicting_txns(id, Some(descriptor)).await?;
         if self.written.insert(id) {
             self.lock(id).await?;
         }
         self.record_edit(id, Some(descriptor))?;
+        let stored_bytes = bytes.len();
         self.context.txn.put(store::descriptor_key(id), bytes);
         self.mark_changed(id);
-        Ok(())
+        Ok(stored_bytes)
     }
 
     /// Changes a descriptor of any kind. This reopens a closed table.
@@ -315,12 +328,13 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             self.update_table_links(table);
         }
         let known = self.current_descriptor(id);
+        self.changes_access |= changes_access(known.as_ref(), &descriptor);
         let before = known.as_ref().map(store::names_of).unwrap_or_default();
         let after = store::names_of(&descriptor);
         if after.iter().any(|name| !before.contains(name)) {
             self.check_temporary(&descriptor, known.as_ref())?;
         }
-        self.store(&descriptor).await?;
+        let stored_bytes = self.store(&descriptor).await?;
         for (kind, parent, name) in before.iter().filter(|name| !after.contains(name)) {
             self.context.txn.delete(store::name_key(*kind, *parent, name));
         }
@@ -328,7 +342,9 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             self.claim_name(*kind, *parent, name, id).await?;
         }
         if let Descriptor::Role(role) = &descriptor {
-            self.context.txn.put(store::record_key(id), OwnershipRecord::Role(role.record.clone()).to_bytes()?);
+            let bytes = OwnershipRecord::Role(role.record.clone()).to_bytes()?;
+            Arc::make_mut(&mut self.view).count_entry(id, CatalogEntryKind::Record, bytes.len());
+            self.context.txn.put(store::record_key(id), bytes);
         }
         if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
             self.update_table_comments(before, after);
@@ -345,7 +361,9 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         }
         let made = known.is_none().then(|| descriptor.clone());
         let used: BTreeSet<ObjectAddress> = self.view.uses_of(id).iter().map(|edge| edge.used).collect();
-        let view = Arc::new(self.view.with(descriptor));
+        let mut view = self.view.with(descriptor);
+        view.count_entry(id, CatalogEntryKind::Descriptor, stored_bytes);
+        let view = Arc::new(view);
         self.view = view.clone();
         for edge in view.uses_of(id).iter().filter(|edge| !used.contains(&edge.used)) {
             self.lock_dependency(edge.used.id).await?;
@@ -447,6 +465,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     /// Removes an object.
     pub async fn remove(&mut self, id: u32) -> Result<()> {
         let Some(before) = self.current_descriptor(id) else { return Ok(()) };
+        self.changes_access |= matches!(before, Descriptor::Role(_));
         self.await_conflicting_txns(id, None).await?;
         if self.lock(id).await? {
             self.context.txn.delete(store::dependents_conflict_key(id));
@@ -525,6 +544,17 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
 impl HasEnv for CatalogWriter<'_, '_> {
     fn env(&mut self) -> &mut Env {
         self.context.env
+    }
+}
+
+/// Whether a new descriptor changes a role, row security, or the role whose rights a routine runs with.
+fn changes_access(before: Option<&Descriptor>, after: &Descriptor) -> bool {
+    match (before, after) {
+        (_, Descriptor::Role(_)) => true,
+        (Some(Descriptor::Table(before)), Descriptor::Table(after)) => before.security != after.security,
+        (Some(Descriptor::Routine(before)), Descriptor::Routine(after)) => before.is_definer || after.is_definer,
+        (None, Descriptor::Routine(after)) => after.is_definer,
+        _ => false,
     }
 }
 

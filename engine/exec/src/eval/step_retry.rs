@@ -43,6 +43,7 @@ impl StepRetry {
         }
         effects.notices.truncate(self.notices);
         self.saved.clone().restore(env)?;
+        env.facts.state.audit.discard_changes(Some(self.mark));
         txn.rollback_to(self.mark);
         txn.advance_in_nested_statement().await?;
         Ok(true)

@@ -5,6 +5,7 @@ use super::instance::RoutineInstance;
 use super::loops::LoopState;
 use super::query::LoopPlanCache;
 use super::variables::VariableCharges;
+use crate::audit::{AuditEvent, AuditLine};
 use crate::eval::nesting::SavedEnv;
 use crate::eval::{CallTransaction, Env};
 use crate::memory::MemoryCharge;
@@ -292,6 +293,9 @@ impl Interpreter<'_, '_> {
             else {
                 continue;
             };
+            if state == SqlState::INSUFFICIENT_PRIVILEGE {
+                self.audit_caught_denial(&error);
+            }
             self.leave_loops(handler.start);
             self.roll_back(*savepoint).await?;
             let mut memory = self.env.facts.memory.reserve("the error that a routine handles");
@@ -305,10 +309,23 @@ impl Interpreter<'_, '_> {
         Err(error)
     }
 
+    /// Logs an error 42501 that the session will never see.
+    fn audit_caught_denial(&self, error: &Error) {
+        let facts = &self.env.facts;
+        facts.state.audit.write(AuditLine {
+            event: AuditEvent::Denied,
+            role: Some(&facts.actor.name),
+            error: Some(error),
+            detail: Some("caught by a routine"),
+            ..AuditLine::default()
+        });
+    }
+
     pub(super) async fn roll_back(&mut self, savepoint: BlockSavepoint) -> Result<()> {
         let env = &mut *self.env;
         if let (Some(txn), Some(mark)) = (&mut self.host.txn, savepoint.mark) {
             env.facts.state.keeper.release_claims_since(savepoint.claims);
+            env.facts.state.audit.roll_back_changes(Some(mark));
             txn.rollback_to(mark);
             txn.unlock_since(mark).await;
         }

@@ -1,6 +1,7 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS.
 
 use super::interpreter::Interpreter;
+use crate::audit::RAISE_ERROR_ROUTINE;
 use crate::notice::{Notice, Severity};
 use quorate_planner::parser::plpgsql::{
     AssignmentTarget, DiagnosticItem as D, EmbeddedSqlId, Raise, RaiseLevel, sqlstate_of_condition,
@@ -107,7 +108,7 @@ impl Interpreter<'_, '_> {
         let error =
             fields.into_iter().fold(Error::new(state, message), |error, (field, text)| with_field(error, field, text));
         match raise.level {
-            RaiseLevel::Exception => Err(error),
+            RaiseLevel::Exception => Err(error.with_routine(RAISE_ERROR_ROUTINE)),
             RaiseLevel::Warning => self.send_notice(Severity::Warning, state, &error),
             RaiseLevel::Notice => self.send_notice(Severity::Notice, state, &error),
             RaiseLevel::Info => self.send_notice(Severity::Info, state, &error),
@@ -133,7 +134,7 @@ impl Interpreter<'_, '_> {
         };
         let copy = Error::new(handled.sqlstate().unwrap_or(SqlState::RAISE_EXCEPTION), handled.message().to_owned());
         let fields = DIAGNOSTIC_FIELDS.into_iter().filter_map(|it| Some((it, field(handled, it)?.to_owned())));
-        fields.fold(copy, |copy, (field, text)| with_field(copy, field, text))
+        fields.fold(copy, |copy, (field, text)| with_field(copy, field, text)).with_routine(RAISE_ERROR_ROUTINE)
     }
 
     pub(super) async fn assert(&mut self, condition: EmbeddedSqlId, message: Option<EmbeddedSqlId>) -> Result<()> {

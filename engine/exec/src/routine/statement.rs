@@ -46,6 +46,8 @@ pub(super) struct BodyStatement {
     pub outputs: Vec<Option<usize>>,
     /// The options of the EXPLAIN ANALYZE that it runs under.
     pub analyzes: Option<ExplainOptions>,
+    /// The text of a DDL statement, for the audit log; empty for any other.
+    ddl_text: Box<str>,
     /// The variables that it reads, with the types that they had.
     used: Vec<(usize, Type)>,
     validity: BindingValidity,
@@ -172,7 +174,9 @@ pub(super) fn plan(
         && value.as_ref().is_some_and(|it| !it.is_volatile());
     let used = variables.used_slots().into_iter().map(|slot| (slot, types[slot].clone())).collect();
     let outputs = variables.output_argument_positions();
-    Ok(BodyStatement { work, value, is_plain, row, outputs, analyzes: None, used, validity })
+    let is_ddl = plan.is_some_and(|plan| matches!(plan.body, PlanBody::Ddl(_)));
+    let ddl_text = if is_ddl { sql.get(statement.start..statement.end).unwrap_or(sql) } else { "" }.into();
+    Ok(BodyStatement { work, value, is_plain, row, outputs, analyzes: None, ddl_text, used, validity })
 }
 
 /// Makes a statement return its measured plan in place of its rows.
@@ -375,7 +379,9 @@ pub(super) async fn run(
     }
     env.swap_state_with(run.env_mut());
     let result = match &compiled.program.plan.body {
-        PlanBody::Ddl(ddl) => box_in_place(|| run_ddl_statement(&mut run, txn, host.client, ddl, &mut done)).await,
+        PlanBody::Ddl(ddl) => {
+            box_in_place(|| run_ddl_statement(&mut run, txn, host.client, ddl, &planned.ddl_text, &mut done)).await
+        }
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => {
             box_in_place(|| run_explain_or_lock(&mut run, txn, host.client, most, &mut done)).await
         }
@@ -569,9 +575,14 @@ async fn run_ddl_statement(
     txn: &mut Transaction,
     client: &Client,
     ddl: &Ddl,
+    text: &str,
     done: &mut StatementResult,
 ) -> Result<()> {
     let mut change = run_ddl(&mut DdlContext { context: run.context(txn, client), in_block: true }, ddl).await?;
+    if change.changes_access {
+        let facts = &run.env().facts;
+        facts.state.audit.note_change(txn.mark(), &facts.actor.name, run.program().plan.tag, text)?;
+    }
     let env = run.env_mut();
     env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access(_) | Ddl::SetOwner { .. });
     crate::ddl::adopt_new_catalog(env, &mut change);

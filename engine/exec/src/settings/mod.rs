@@ -23,6 +23,7 @@ mod value;
 
 use crate::notice::Severity;
 use kinds::{changed_date_style, check, check_changeable, date_style, interval_style, parse_time_zone};
+pub(crate) use memory::check_stored_size;
 use memory::{SettingsMemory, StoredSetting};
 pub use privilege::{SettingPermissions, check_may_read, check_may_set, is_superuser_setting, needs_rights};
 use quorate_planner::catalog::closest_name;
@@ -41,6 +42,15 @@ pub use value::{SettingUnit, join_list_value, parse_boolean, value_in_base_unit}
 pub const DEFAULT_BATCH_ROWS: usize = 1_024;
 /// The greatest value of that setting.
 pub const MAX_BATCH_ROWS: usize = 8_192;
+
+/// The values of `log_statement`. Each logs the statements of those before it too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StatementLogLevel {
+    None,
+    Ddl,
+    Mod,
+    All,
+}
 
 /// Decoded settings that are needed often.
 #[derive(Clone, Debug)]
@@ -67,6 +77,12 @@ pub struct DerivedSettings {
     pub idle_timeout: u64,
     /// `log_min_duration_statement`; `None` logs nothing.
     pub slow_after: Option<std::time::Duration>,
+    /// `log_statement`
+    pub log_statement: StatementLogLevel,
+    /// `log_connections`
+    pub logs_connections: bool,
+    /// `log_disconnections`
+    pub logs_disconnections: bool,
     /// `client_min_messages`: the lowest severity that is sent to the client.
     pub least_severity: Option<Severity>,
     /// `commit_protocol`
@@ -152,6 +168,9 @@ impl Settings {
                 idle_in_transaction_timeout: 0,
                 idle_timeout: 0,
                 slow_after: Some(std::time::Duration::from_millis(300)),
+                log_statement: StatementLogLevel::None,
+                logs_connections: false,
+                logs_disconnections: false,
                 least_severity: Some(Severity::Notice),
                 commit_protocol: CommitProtocol::Auto,
                 is_replica: false,
@@ -254,7 +273,7 @@ impl Settings {
         if let SettingKey::Defined(index) = key {
             check_changeable(&DEFINITIONS[index])?;
         }
-        self.begin_version(Some(&key))?;
+        self.begin_reset_version(Some(&key))?;
         self.save_for_rollback(in_transaction);
         self.local.remove(&key);
         self.values.remove(&key);
@@ -263,7 +282,7 @@ impl Settings {
 
     /// RESET ALL, which keeps the session's roles.
     pub fn reset_all(&mut self, in_transaction: bool) -> Result<(), Error> {
-        self.begin_version(None)?;
+        self.begin_reset_version(None)?;
         self.save_for_rollback(in_transaction);
         let stays = |key: &SettingKey| matches!(key, SettingKey::Defined(index) if matches!(DEFINITIONS[*index].kind, SettingKind::Role));
         let keys: BTreeSet<SettingKey> = self.values.keys().chain(self.local.keys()).cloned().collect();
@@ -349,6 +368,9 @@ impl Settings {
                 let limit = std::time::Duration::from_millis(milliseconds(&value));
                 self.derived.slow_after = (!value.starts_with('-')).then_some(limit);
             }
+            "log_statement" => self.derived.log_statement = statement_log_level(&value),
+            "log_connections" => self.derived.logs_connections = value == "on",
+            "log_disconnections" => self.derived.logs_disconnections = value == "on",
             "client_min_messages" => self.derived.least_severity = min_severity(&value),
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
             "postpone_locks" => self.derived.postpones_locks = value == "on",
@@ -401,6 +423,15 @@ fn min_severity(level: &str) -> Option<Severity> {
         "error" => None,
         "warning" => Some(Severity::Warning),
         _ => Some(Severity::Notice),
+    }
+}
+
+fn statement_log_level(name: &str) -> StatementLogLevel {
+    match name {
+        "ddl" => StatementLogLevel::Ddl,
+        "mod" => StatementLogLevel::Mod,
+        "all" => StatementLogLevel::All,
+        _ => StatementLogLevel::None,
     }
 }
 

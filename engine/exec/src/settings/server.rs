@@ -72,13 +72,8 @@ pub(super) const SERVER_INFO_SETTINGS: &[SettingDefinition] = &[
     int("max_index_keys", "32", NON_NEGATIVE_RANGE, "Shows the maximum number of index keys.").set_at(Build),
     int("max_logical_replication_workers", UNLIMITED_PROCESSES, NON_NEGATIVE_RANGE, "Each subscription has a worker.")
         .set_at(Start),
-    int(
-        "max_prepared_transactions",
-        UNLIMITED_PROCESSES,
-        NON_NEGATIVE_RANGE,
-        "Sets the maximum number of prepared transactions.",
-    )
-    .set_at(Start),
+    int("max_prepared_transactions", "10000", NON_NEGATIVE_RANGE, "Sets the maximum number of prepared transactions.")
+        .set_at(Start),
     int("max_replication_slots", "256", NON_NEGATIVE_RANGE, "Sets the maximum number of replication slots.")
         .set_at(Start),
     int("max_sync_workers_per_subscription", "1", NON_NEGATIVE_RANGE, "A subscription copies one table at a time.")
@@ -167,8 +162,6 @@ pub(super) const ALWAYS_OFF_SETTINGS: &[SettingDefinition] = &[
     text("local_preload_libraries", "", NO_LIBRARY_HINT).only(&[""]),
     size("log_autovacuum_min_duration", "-1", (-1, MAX), SettingUnit::Milliseconds, NOT_LOGGED_HINT).set_at(Reload),
     off("log_checkpoints", NOT_LOGGED_HINT).set_at(Reload),
-    off("log_connections", NOT_LOGGED_HINT).only(&["off"]),
-    off("log_disconnections", NOT_LOGGED_HINT).only(&["off"]),
     off("log_executor_stats", NOT_LOGGED_HINT).only(&["off"]),
     off("log_hostname", NOT_LOGGED_HINT).set_at(Reload),
     off("log_parser_stats", NOT_LOGGED_HINT).only(&["off"]),

@@ -197,6 +197,8 @@ pub(super) const SESSION_SETTINGS: &[SettingDefinition] = &[
     define("lc_numeric", "C.UTF-8", SettingKind::Choice(&["C.UTF-8", "C"]), "Locale of numbers."),
     define("lc_time", "C.UTF-8", SettingKind::Choice(&["C.UTF-8", "C"]), "Locale of dates."),
     define("lock_timeout", "0", SettingKind::Duration, "Sets the maximum allowed duration of any wait for a lock."),
+    off("log_connections", "Logs each successful connection."),
+    off("log_disconnections", "Logs end of a session, including duration."),
     off("log_duration", "Logs the duration of each completed SQL statement."),
     word("log_error_verbosity", "default", &["terse", "default", "verbose"], "Sets the verbosity of logged messages."),
     off("log_lock_waits", "Logs long lock waits."),

@@ -1,6 +1,8 @@
 //! The state that the statements of one session share.
 
+use crate::audit::SessionAudit;
 use crate::cells::SessionVectorNotes;
+use crate::memory::{MemoryCharge, SessionMemory};
 use crate::monitor::{SessionActivity, SlotLockGuard};
 use crate::state::lists::CursorPosition;
 use crate::statistics::SessionStatistics;
@@ -10,6 +12,9 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+/// The memory of an advisory lock: in its session, in the transaction that holds it, and at the leader of its range.
+const ADVISORY_LOCK_BYTES: usize = 2_560;
 
 /// The state that the statements of one session share.
 pub struct SessionState {
@@ -21,6 +26,8 @@ pub struct SessionState {
     pub records: Arc<quorate_types::record_types::RecordTypes>,
     /// The session's row of `pg_stat_activity`, and its counters.
     pub activity: SessionActivity,
+    /// The session's part of the audit log.
+    pub audit: SessionAudit,
     /// The statistics of tables, and its changes that they do not count yet.
     pub statistics: SessionStatistics,
     /// The node's vector indexes, and the session's notes in them that the node has not counted yet.
@@ -29,6 +36,10 @@ pub struct SessionState {
     pub channels: crate::notify::SessionChannels,
     /// The locks of its temporary replication slots, by name. Held for one look or change.
     pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotLockGuard>>>,
+    /// The charge for the objects in its temporary schema. Only the session itself takes this lock, and never across a wait.
+    pub temporary_memory: parking_lot::Mutex<MemoryCharge>,
+    /// The charge for its advisory locks, locked in the same way.
+    lock_memory: parking_lot::Mutex<MemoryCharge>,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     pub(crate) transaction_id: AtomicU64,
     /// The ID of the last commit that wrote; 0 before the first.
@@ -65,21 +76,26 @@ impl SessionState {
     pub fn new(
         client: Client,
         activity: SessionActivity,
+        audit: SessionAudit,
         statistics: SessionStatistics,
         notes: SessionVectorNotes,
         hub: Arc<crate::notify::NotificationHub>,
         routines: Box<dyn RoutineState>,
+        memory: &Arc<SessionMemory>,
     ) -> SessionState {
         SessionState {
             keeper: SessionLocks::new(client.clone()),
             client,
             routines,
             records: Arc::default(),
-            channels: crate::notify::SessionChannels::new(hub),
+            channels: crate::notify::SessionChannels::new(hub, memory.reserve("the channels of LISTEN")),
             activity,
+            audit,
             statistics,
             notes,
             temporary_slots: Default::default(),
+            temporary_memory: memory.reserve("temporary objects").into(),
+            lock_memory: memory.reserve("advisory locks").into(),
             transaction_id: AtomicU64::new(0),
             last_commit: AtomicU64::new(0),
         }
@@ -90,6 +106,18 @@ impl SessionState {
         self.transaction_id.store(0, Ordering::Relaxed);
         self.keeper.release_claims_since(0);
         self.routines.end_transaction();
+    }
+
+    /// Charges the session for so many advisory locks in all.
+    pub(crate) fn charge_locks(&self, count: usize) -> quorate_types::error::Result<()> {
+        self.lock_memory.lock().resize(count * ADVISORY_LOCK_BYTES)
+    }
+
+    /// Releases the locks that the session no longer claims, and their memory.
+    pub async fn release_unneeded_locks(&self) {
+        self.keeper.release_unneeded_locks().await;
+        let count = self.keeper.locked_name_count();
+        self.lock_memory.lock().shrink_to(count * ADVISORY_LOCK_BYTES);
     }
 
     /// Notes a commit of the session that wrote.

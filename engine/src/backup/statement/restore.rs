@@ -14,6 +14,7 @@ use crate::session::cancel::StopHandle;
 use crate::session::{Gateway, Notice, Session, StartupParams};
 use quorate_exec::backup::records::{NewestBackupSeries, PointInTime, RestoreJobParams, StoredJob, StoredRecord};
 use quorate_exec::{CatalogRestore, run_txn_with_retries};
+use quorate_planner::catalog::quote_ident;
 use quorate_planner::parser::maintenance::RestoreSelection;
 use quorate_txn::history::holds;
 use quorate_txn::{Error as TxnError, RetryReason, TxnId};
@@ -58,7 +59,7 @@ pub(crate) async fn run(
         }
     };
     if work.selection == RestoreSelection::Cluster {
-        restore_settings(gateway, job, &restored.settings).await;
+        restore_settings(&session, job, &restored.settings).await;
     }
     Ok(restored)
 }
@@ -71,6 +72,7 @@ impl Session {
         stop: &mut StopHandle,
     ) -> Result<RestoreResult> {
         let (restoration, restored) = stop.run_until_stopped(job, self.load_restored(job, work)).await?;
+        let statement = audited_statement(&work.selection);
         for _ in 0..MAX_PUBLISH_ATTEMPTS {
             self.begin_internal_transaction(false).await?;
             if !self
@@ -82,7 +84,9 @@ impl Session {
                 break;
             }
             // The commit runs outside of the watch: a cancel must not hide that it took place.
-            let published = match stop.run_until_stopped(job, self.publish_restored(job, &restoration, &restored)).await
+            let published = match stop
+                .run_until_stopped(job, self.publish_restored(job, &restoration, &restored, &statement))
+                .await
             {
                 Ok(()) => self.commit_block().await,
                 Err(error) => Err(error),
@@ -130,6 +134,7 @@ impl Session {
         job: &OwnedJob,
         restoration: &CatalogRestore,
         restored: &RestoreResult,
+        statement: &str,
     ) -> Result<()> {
         self.note_rights_change();
         let mut run = self.empty_plan_run()?;
@@ -146,8 +151,19 @@ impl Session {
         }
         let mut change = restoration.write_descriptors(&mut run.context(txn, &self.gateway.client)).await?;
         self.adopt_catalog_change(&mut change);
-        Ok(())
+        // A restore brings back rights and policies with their objects, and that of a cluster also roles.
+        self.audit_change("RESTORE", statement)
     }
+}
+
+/// The restore as the audit log names it.
+fn audited_statement(selection: &RestoreSelection) -> String {
+    let (kind, name, rename) = match selection {
+        RestoreSelection::Cluster => return "RESTORE CLUSTER".to_owned(),
+        RestoreSelection::Database { name, rename } => ("DATABASE", name, rename),
+        RestoreSelection::Table { table, rename } => ("TABLE", &table.name, rename),
+    };
+    format!("RESTORE {kind} {} AS {}", quote_ident(name), quote_ident(rename.as_ref().unwrap_or(name)))
 }
 
 /// Takes the hold, and reads the catalog of the moment.
@@ -183,12 +199,12 @@ async fn open_cluster_state<'a>(
 }
 
 /// Applies the backup's settings to those that the cluster has left at their defaults, except the number of replicas.
-async fn restore_settings(gateway: &Gateway, job: &OwnedJob, settings: &[(String, String)]) {
-    let own = gateway.cluster.cluster_settings().await.unwrap_or_default();
+async fn restore_settings(session: &Session, job: &OwnedJob, settings: &[(String, String)]) {
+    let own = session.gateway.cluster.cluster_settings().await.unwrap_or_default();
     for (name, value) in settings {
         let Some(own) = own.iter().find(|own| own.name == name && own.value != *value) else { continue };
         let is_open = own.value == own.default && name != "replication_factor";
-        if !is_open || gateway.cluster.set_cluster_setting(name, value).await.is_err() {
+        if !is_open || session.set_cluster_setting("RESTORE", name, value).await.is_err() {
             job.push_notice(Notice::new(format!("cluster setting {name} stays {}; it was {value}", own.value)));
         }
     }

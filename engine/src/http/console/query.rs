@@ -2,6 +2,7 @@
 
 use super::{FormFields, PageKind};
 use crate::error::{Error, Result};
+use crate::http::audit::log_refusal;
 use crate::http::logins::ConsoleLogin;
 use crate::node::Node;
 use crate::session::{ColumnDesc, ExecuteMode, Session, StartupParams};
@@ -48,10 +49,12 @@ impl<'a> PageBuilder<'a> {
         let database = Some(fields.get("db")).filter(|name| !name.is_empty()).unwrap_or(&login.database).to_owned();
         let settings = [("application_name", APPLICATION_NAME), ("default_transaction_read_only", "on")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
-        let params = StartupParams { user: login.role.clone(), database, settings, process_id: 0 };
+        let params = StartupParams { user: login.role.clone(), database: database.clone(), settings, process_id: 0 };
         let mut session = Session::new(node.gateway(), params);
         session.exclude_from_statistics();
-        session.start().await?;
+        session.set_client_address(login.visitor.from);
+        session.start().await.inspect_err(|error| log_refusal(login.visitor, &login.role, &database, error))?;
+        login.check_database(&node.gateway(), &database)?;
         let now = node.gateway().monitor.history.now();
         let mut page = PageBuilder { login, kind, fields, now, session };
         // Other roles may create objects in the schemas of the path, and the owner of a database may set it.

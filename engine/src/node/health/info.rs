@@ -8,7 +8,7 @@ use crate::node::membership::{self, hold, version};
 use crate::node::placement::NodeState;
 use crate::node::placement::preference;
 use crate::node::start::storage::storage_error;
-use crate::node::{NodeInner, isolation, passwords, settings};
+use crate::node::{NodeInner, audit, isolation, passwords, settings};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
 use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared_transactions};
@@ -213,6 +213,10 @@ impl ClusterInfo for NodeInner {
         self.isolation_for_new_sessions().await
     }
 
+    fn audit_settings(&self) -> Vec<(&'static str, &'static str)> {
+        self.changed_audit_settings()
+    }
+
     fn note_listener(&self, trust: TrustPolicy) {
         self.record_listener_trust(trust);
     }
@@ -278,6 +282,7 @@ impl ClusterInfo for NodeInner {
             .into_iter()
             .chain(self.extra_setting_statuses())
             .chain([self.isolation_setting_status(), self.preferred_locality_status(), password])
+            .chain(self.audit_setting_statuses())
             .collect())
     }
 
@@ -291,6 +296,7 @@ impl ClusterInfo for NodeInner {
         let value = match name {
             passwords::SETTING_NAME => passwords::parse(text)?,
             isolation::SETTING_NAME => isolation::parse(text)?,
+            _ if let Some(setting) = audit::find_setting(name) => setting.parse(text)?,
             _ => settings::parse(name, text)?,
         };
         let is_alone = self.running.transport.is_none();
@@ -299,6 +305,9 @@ impl ClusterInfo for NodeInner {
         }
         if name == isolation::SETTING_NAME && !is_alone {
             self.require_feature(Feature::DefaultIsolation, name)?;
+        }
+        if audit::find_setting(name).is_some() && value.is_some() && !is_alone {
+            self.require_feature(Feature::AccessControls, name)?;
         }
         if name == passwords::SETTING_NAME && value.is_some() {
             self.check_can_require_passwords().await?;
@@ -310,7 +319,7 @@ impl ClusterInfo for NodeInner {
         };
         let stored = self.membership.change_settings(change).await?;
         self.adopt_settings(&stored);
-        self.adopt_default_isolation(&stored);
+        self.adopt_session_defaults(&stored);
         // A node with a network keeps its copy up to date by itself.
         if let Some(place) = self.running.place.lock().as_ref().filter(|_| is_alone) {
             place.set_settings(&change(place.settings()?))?;

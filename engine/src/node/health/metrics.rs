@@ -21,7 +21,7 @@ use quorate_txn::TxnId;
 use quorate_txn::admission::{AdmissionControl, AdmissionTotals};
 use quorate_txn::history::holds;
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// How long a scrape waits for a store that is stuck.
@@ -29,6 +29,14 @@ const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long a scrape waits for the catalog.
 const CATALOG_TIMEOUT: Duration = Duration::from_millis(250);
+
+/// The lines that the log has lost. All nodes of a process share its log, and so this counter.
+static LOST_LOG_LINES: AtomicU64 = AtomicU64::new(0);
+
+/// Counts a line that the process could not write to its log.
+pub fn count_lost_log_line() {
+    LOST_LOG_LINES.fetch_add(1, Ordering::Relaxed);
+}
 
 /// The figures that are stored in the catalog's range. Times are microseconds since 1970.
 #[derive(Clone, Default)]
@@ -507,6 +515,8 @@ impl Metrics {
         );
         let refused = f64::from(*refuses_writes);
         self.add_scalar(Gauge, "quorate_writes_refused", "Whether full disks make a range here refuse rows.", refused);
+        let lost_lines = LOST_LOG_LINES.load(Ordering::Relaxed) as f64;
+        self.add_scalar(Counter, "quorate_log_lost_lines", "Lines that could not be written to the log.", lost_lines);
         self.add_scalar(Counter, "process_cpu_seconds", "CPU time of the process.", process.map(|it| it.cpu_seconds));
         self.add_scalar(
             Gauge,

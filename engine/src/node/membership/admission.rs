@@ -142,7 +142,10 @@ impl JoinHandler for Membership {
     async fn on_join(&self, request: JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
         let reply = self.handle_join_request(&request, known).await;
         match &reply {
-            Ok(reply) => tracing::info!(node = reply.node, "admitted a node"),
+            Ok(reply) => {
+                tracing::info!(node = reply.node, "admitted a node");
+                quorate_exec::audit::log_node_change("join", &format!("node {}", reply.node));
+            }
             Err(reason) => tracing::warn!(%reason, "refused a node that wants to join"),
         }
         reply

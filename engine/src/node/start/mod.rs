@@ -234,6 +234,8 @@ pub(super) async fn start_as_release(
     node.limit_running(processors * quorate_txn::admission::SLOTS_PER_PROCESSOR);
     node.gateway.client.set_write_memory_limit(budget.transactions);
     node.gateway.memory.set_limit(budget.queries);
+    node.gateway.memory.set_catalog_limit(budget.catalog_bytes());
+    node.gateway.statistics.limit_values(budget.catalog_bytes());
     node.gateway.plans.set_byte_limit(budget.plan_cache_bytes());
     node.gateway.statistics.limit_samples(budget.table_sample_bytes());
     node.gateway.vectors.set_memory_limit(budget.table_sample_bytes());
@@ -512,6 +514,7 @@ async fn connect(
         settings: Mutex::default(),
         passwords: Mutex::default(),
         default_level: Mutex::default(),
+        audit_settings: Mutex::default(),
         stranger: dispatch.stranger.subscribe(),
         locality: profile.locality,
         peers: profile.peers,

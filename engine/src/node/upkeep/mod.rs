@@ -160,7 +160,7 @@ impl NodeInner {
     pub(super) async fn refresh_membership(&self) -> Result<MembershipSnapshot> {
         let roster = self.membership.read_membership().await?;
         self.adopt_settings(&roster.settings);
-        self.adopt_default_isolation(&roster.settings);
+        self.adopt_session_defaults(&roster.settings);
         let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
         self.members.update_members(standings.collect(), roster.localities.clone());
         self.members.set_preferred_locality(roster.preferred.clone());

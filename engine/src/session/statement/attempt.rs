@@ -72,6 +72,9 @@ impl Session {
             };
             if matches!(attempted, Err(FailedAttempt { again: true, .. })) {
                 self.state.keeper.undo_statement();
+                if let Some(mark) = attempt.mark {
+                    self.state.audit.discard_changes(Some(mark));
+                }
             }
             self.release_unneeded_locks().await;
             match attempted {
@@ -167,7 +170,7 @@ impl Session {
                     self.plan_attempt(prepared, params, attempt)
                 }
                 AttemptStep::Enter(planned) | AttemptStep::Run(planned) => {
-                    let attempted = self.run_rows_interruptibly(&planned, params, has_declined).await;
+                    let attempted = self.run_rows_interruptibly(prepared, &planned, params, has_declined).await;
                     if let Some(rivals) = &mut history.rivals {
                         self.record_contended_tables(rivals, &planned);
                     }

@@ -211,13 +211,18 @@ impl Session {
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
         self.begin_measurement(prepared);
+        self.forget_audited_error();
         let has_read_committed = self.is_already_read_committed();
         let result = match self.refuse_in_failed_transaction(&prepared.statement.kind) {
             Ok(()) => self.run_session_command(&prepared.statement, &prepared.sql, mode).await,
             Err(error) => Err(error),
         };
-        if result.is_err() {
+        if let Err(error) = &result {
             self.fail();
+            // EXECUTE fails with the error of the statement that it has run.
+            if !self.has_audited_error(error) {
+                self.audit_statement_error(prepared, error);
+            }
         }
         self.record_statement_result(&result);
         result.map_err(|error| with_retry_hint(error, has_read_committed))
@@ -238,17 +243,19 @@ impl Session {
     /// has passed its gates, and has been tried as a plain call.
     pub(super) async fn run_rows_interruptibly(
         &mut self,
+        prepared: &Prepared,
         planned: &CachedPlan,
         params: &[Value],
         has_declined: bool,
     ) -> Result<AttemptResult, Error> {
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
-        let work = std::pin::pin!(self.run(planned, params, has_declined));
+        let work = std::pin::pin!(self.run(prepared, planned, params, has_declined));
         run_with_cancel_and_timeout(&cancel, &runtime, &mut left, work).await
     }
 
     async fn run(
         &mut self,
+        prepared: &Prepared,
         planned: &CachedPlan,
         params: &[Value],
         has_declined: bool,
@@ -262,7 +269,7 @@ impl Session {
             | PlanBody::ShowRanges { .. }
             | PlanBody::ShowNodes
             | PlanBody::LockTables { .. }
-            | PlanBody::Declare(_) => Box::pin(self.run_utility_plan(planned, params)).await,
+            | PlanBody::Declare(_) => Box::pin(self.run_utility_plan(prepared, planned, params)).await,
             PlanBody::CopyFrom(_) => {
                 let env = self.env_with_snapshot(params.to_vec())?;
                 Ok(AttemptResult::CopyIn(Box::new(PlanRun::new(planned.program.clone(), env))))

@@ -52,6 +52,8 @@ pub struct Prepared {
     pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::StatementStats>>,
     /// Whether the plan cache holds the statement.
     pub(super) is_shared: std::sync::atomic::AtomicBool,
+    /// Its charge, while a session keeps it. The lock is held to copy the pointer.
+    pub(super) charge: Mutex<Weak<Mutex<quorate_exec::MemoryCharge>>>,
     /// The newest version of the catalog in which a plan of it was found to hold.
     confirmed: AtomicU64,
     /// The newest version of the catalog in which its analysis was found to hold.
@@ -131,6 +133,7 @@ impl Prepared {
             statement,
             shape: Default::default(),
             is_shared: Default::default(),
+            charge: Mutex::default(),
             confirmed: Default::default(),
             analysed_in: AtomicU64::new(NO_CATALOG_VERSION),
             number: 0,
@@ -158,6 +161,12 @@ impl Prepared {
     pub(super) fn memory_footprints(&self) -> Vec<quorate_types::meter::MemoryFootprint> {
         let plans = self.plans.lock();
         plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
+    }
+
+    /// The memory of its text, and of the trees that are too small to carry a charge of their own.
+    pub(crate) fn uncharged_bytes(&self) -> usize {
+        let parts = self.memory_footprints().into_iter().filter(|part| !part.is_charged());
+        self.sql.len() + parts.map(|part| part.bytes()).sum::<usize>()
     }
 
     /// Whether it would get the same types and columns in this committed version of the catalog.
@@ -285,7 +294,7 @@ impl Session {
         if !needs_plan(&statement.kind) {
             return Ok(self.describe_session_command(sql.into(), statement));
         }
-        self.analyse(sql.into(), statement, param_types.to_vec(), false).await
+        self.analyse_audited(sql.into(), statement, param_types.to_vec()).await
     }
 
     /// A statement of the session with the columns that it would return now.
@@ -345,6 +354,7 @@ impl Session {
             statement,
             shape: Default::default(),
             is_shared: Default::default(),
+            charge: Mutex::default(),
             confirmed: Default::default(),
             analysed_in: AtomicU64::new(NO_CATALOG_VERSION),
             number: self.gateway.plans.next_statement_number(),
@@ -598,7 +608,7 @@ const REVALIDATION_ERROR_ROUTINE: &str = "RevalidateCachedQuery";
 impl Prepared {
     /// Whether an error says that the literals of a text have other types by now. Its client has prepared nothing, so the text is
     /// planned again as it was written.
-    pub(super) fn has_outdated_literals(&self, error: &Error) -> bool {
+    pub(in crate::session) fn has_outdated_literals(&self, error: &Error) -> bool {
         self.explains.as_deref().unwrap_or(self).literals && error.routine() == Some(REVALIDATION_ERROR_ROUTINE)
     }
 }

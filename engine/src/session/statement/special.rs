@@ -1,7 +1,7 @@
 //! Planned statements without an operator tree: DDL, EXPLAIN, DECLARE, LOCK TABLE, SHOW RANGES and SHOW NODES.
 
 use super::execution::AttemptResult;
-use super::prepared::CachedPlan;
+use super::prepared::{CachedPlan, Prepared};
 use crate::error::Error;
 use crate::session::{CommandTag, Session};
 use quorate_exec::{DdlContext, PlanRun, copy_database, run_ddl};
@@ -11,6 +11,7 @@ use quorate_types::Value;
 impl Session {
     pub(super) async fn run_utility_plan(
         &mut self,
+        prepared: &Prepared,
         planned: &CachedPlan,
         params: &[Value],
     ) -> Result<AttemptResult, Error> {
@@ -35,6 +36,9 @@ impl Session {
                 // The notices before an error often explain it.
                 self.notices.append(&mut run.env_mut().effects.get_mut().notices);
                 let mut changed = changed?;
+                if changed.changes_access {
+                    self.audit_change(plan.tag, prepared.statement_text())?;
+                }
                 self.adopt_catalog_change(&mut changed);
                 self.take_effects(&mut run);
                 for boundary in changed.splits {

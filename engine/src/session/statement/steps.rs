@@ -96,6 +96,9 @@ impl Session {
         }
         Either::Right(box_in_place(move || async move {
             let result = self.run_admitted(prepared, params, mode, pass, begun).await;
+            if let Err(error) = &result {
+                self.audit_statement_error(prepared, error);
+            }
             self.record_statement_result(&result);
             result
         }))

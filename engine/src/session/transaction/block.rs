@@ -234,9 +234,14 @@ impl Session {
         }
         self.abort_attempt().await;
         if self.block.as_ref().is_some_and(|block| !block.explicit) {
-            self.end_block(false);
+            self.end_rolled_back_block();
         }
         self.release_unneeded_locks().await;
+    }
+
+    fn end_rolled_back_block(&mut self) {
+        self.state.audit.roll_back_changes(None);
+        self.end_block(false);
     }
 
     pub(super) fn end_block(&mut self, committed: bool) {
@@ -246,7 +251,9 @@ impl Session {
         self.state.end_transaction();
         for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
             self.gateway.sequences.invalidate(id);
+            self.sequences.values.lock().0.remove(&id);
         }
+        self.settle_temporary_memory();
         if self.block.as_ref().is_some_and(|block| block.statements > 0 || block.failed) {
             self.state.activity.count_transaction_end(committed);
         }
@@ -315,6 +322,7 @@ impl Session {
             && !(*alone && may_skip_stamp_lock(&self.gateway.client, txn))
             && let Err(error) = watch.run(Box::pin(acquire_stamp_lock(txn))).await
         {
+            self.audit_commit_end(Some(&error));
             self.roll_back_if_open().await;
             return Err(error);
         }
@@ -327,7 +335,14 @@ impl Session {
         let Some(block) = &self.block else { return Ok(()) };
         let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
         let changes_catalog = block.overlay;
+        let may_change_access = changes_catalog || block.changes_rights || block.changes_subscriptions;
+        if may_change_access {
+            self.state.audit.begin_commit();
+        }
         let result = self.commit_transaction(&watch, is_involved).await;
+        if may_change_access {
+            self.audit_commit_end(result.as_ref().err());
+        }
         let changed = changes_catalog && result.is_ok();
         if has_writes && result.is_ok() {
             self.cancel.set_committed(true);
@@ -344,7 +359,7 @@ impl Session {
     pub(crate) async fn roll_back_if_open(&mut self) {
         self.abort_attempt().await;
         if self.block.is_some() {
-            self.end_block(false);
+            self.end_rolled_back_block();
         }
         self.release_unneeded_locks().await;
     }

@@ -69,7 +69,10 @@ impl Session {
                     self.take_env_effects(&mut env);
                     return Ok(());
                 }
-                Err(error) if wants_restart(&error) => txn.rollback_to(mark),
+                Err(error) if wants_restart(&error) => {
+                    self.state.audit.discard_changes(Some(mark));
+                    txn.rollback_to(mark);
+                }
                 Err(error) => {
                     self.take_env_effects(&mut env);
                     return Err(self.client_facing_error(error).await);

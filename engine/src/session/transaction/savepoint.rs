@@ -110,6 +110,8 @@ impl Session {
         block.read_only = savepoint.read_only;
         self.deferred.rollback_to(savepoint.deferred);
         self.state.channels.rollback_to(savepoint.listens);
+        // Without a transaction, the attempt has been aborted with all its changes.
+        self.state.audit.roll_back_changes(block.txn.is_some().then_some(mark));
         self.state.close_cursors_since(savepoint.cursors);
         // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;

@@ -121,6 +121,7 @@ pub async fn reassign(writer: &mut CatalogWriter<'_, '_>, from: &[RoleSpec], to:
         if owned.database == writer.database() && roles.iter().any(|role| role.id == owned.owner) {
             owned.check_eligible_owner(&new)?;
             Subscription { owner: new.id, ..owned }.put(writer.context.txn);
+            writer.changes_access = true;
         }
     }
     for (class, id) in ownable_objects(writer) {

@@ -124,10 +124,14 @@ fn limit_createrole(record: &mut RoleRecord) {
 
 /// Nodes of earlier releases would neither read nor enforce the limits of PostgreSQL 16.
 fn require_pg16_role_support(writer: &CatalogWriter<'_, '_>, what: &str) -> Result<()> {
-    if writer.context.client.version().has(Feature::NewerSchemas) {
+    require_feature(writer, Feature::NewerSchemas, what)
+}
+
+fn require_feature(writer: &CatalogWriter<'_, '_>, feature: Feature, what: &str) -> Result<()> {
+    if writer.context.client.version().has(feature) {
         return Ok(());
     }
-    let message = format!("{what} needs cluster version {}", Feature::NewerSchemas.min_version());
+    let message = format!("{what} needs cluster version {}", feature.min_version());
     Err(cluster_version_error(message))
 }
 
@@ -516,10 +520,14 @@ fn change_settings(writer: &CatalogWriter<'_, '_>, settings: &mut RoleSettings, 
             require_pg16_role_support(writer, CREATEROLE_NEEDS_ADMIN)?;
             checked.get(&name).unwrap_or("on").clone_into(value);
         }
+        if checked.derived().logs_connections || checked.derived().logs_disconnections {
+            require_feature(writer, Feature::AccessControls, &name)?;
+        }
     }
     settings.retain(|(known, _)| *known != name);
-    settings.extend(value.map(|value| (name, value)));
-    Ok(())
+    let Some(value) = value else { return Ok(()) };
+    settings.push((name, value));
+    settings::check_stored_size(settings)
 }
 
 /// Removes the roles' settings and default privileges for databases and schemas that no longer exist.

@@ -149,6 +149,7 @@ impl Membership {
         let others = self.nodes().await?.into_iter().filter(|member| member.id != node);
         let (former, others): (Vec<_>, Vec<_>) = others.partition(|member| application.replaces_member(member));
         tracing::info!(node = node.0, "admitted a node");
+        quorate_exec::audit::log_node_change("join", &format!("node {}", node.0));
         // Read in this order, since both rise and the required one must not be behind.
         let (reached, required) = (version.reached(), version.required());
         Ok(FormingReply::Welcome(JoinAccepted {
