@@ -67,6 +67,7 @@ def main() -> None:
     hosts = {name: Host(network, name, own="127.0.1.1") for name in [*NAMES, "db"]}
     network.publish({name: host.address for name, host in hosts.items()})
     flags = {"QUORATE_SQL_ADDR": "0.0.0.0:7432", "QUORATE_HTTP_ADDR": "0.0.0.0:7480", "QUORATE_SQL_NAME": "db"}
+    flags |= {"QUORATE_SQL_PROXY_ADDR": "0.0.0.0:7434", "QUORATE_SQL_PROXY_FROM": hosts["db"].address}
     nodes = [Container(hosts[name], {"/data": volume(name)}, {**flags, "QUORATE_ADVERTISE": name}) for name in NAMES]
     login = form(nodes)
 
@@ -85,6 +86,8 @@ def main() -> None:
     own_node = "SELECT node_id FROM pg_stat_activity WHERE pid = pg_backend_pid()"
     served = {query(balanced, own_node)[0] for _ in range(9)}
     assert len(served) == 3, f"only the nodes {served} get clients"
+    own_address = "SELECT host(inet_client_addr())"
+    assert query(balanced, own_address) == query(f"host=n1 {login}", own_address), "nodes see the balancer's address"
     back_up(nodes[0])
     haproxy.stop(0)
 

@@ -10,24 +10,27 @@ use super::entry::ClientAdmission;
 use super::options::{ProxyOptions, ServerOptions};
 use super::password::PasswordAuthenticator;
 use super::pending::PendingLogins;
-use super::proxy::Network;
 use super::registry::ConnectionRegistry;
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use quorate_exec::cluster::TrustPolicy;
+use quorate_exec::hba::IpNetwork;
 use quorate_net::runtime::JoinHandle;
 use quorate_types::interrupt::LONG_WORK_THRESHOLD;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
 
 /// Connections beyond the bound of sessions that may wait to be refused, or carry cancel requests.
 const MAX_SPARE_CONNECTIONS: usize = 64;
+/// Connections that the system keeps until they are accepted; it may allow fewer. A client that finds no room there
+/// tries again only after a second or more.
+const MAX_BACKLOG_CONNECTIONS: u32 = 65_535;
 /// How long cancelled sessions have to tell their clients.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Pause after the system refused a connection (out of file handles, say).
@@ -101,9 +104,9 @@ impl Listener {
         };
 
         // Open the ports.
-        let mut ports = Ports { direct: bind_port(address).await?, proxy: None };
+        let mut ports = Ports { direct: bind_port(address)?, proxy: None };
         if let Some(address) = proxy_address {
-            ports.proxy = Some(bind_port(address).await?);
+            ports.proxy = Some(bind_port(address)?);
         }
 
         // A port for load balancers makes the node one that others can reach. Only `trust_loopback` outweighs that.
@@ -213,20 +216,26 @@ impl std::fmt::Debug for Listener {
     }
 }
 
-fn parse_balancers(proxy: &ProxyOptions) -> Result<Vec<Network>> {
+fn parse_balancers(proxy: &ProxyOptions) -> Result<Vec<IpNetwork>> {
     let config_error =
         |message| Error::of_kind(ErrorKind::Config, message).with_hint("Name it as 10.0.0.9 or 10.0.0.0/28.");
     if proxy.balancers.is_empty() {
         return Err(config_error(format!("no load balancer may connect to {}", proxy.address)));
     }
     let parse = |text: &String| {
-        Network::parse(text).ok_or_else(|| config_error(format!("\"{text}\" is not the address of a load balancer")))
+        text.parse().map_err(|_| config_error(format!("\"{text}\" is not the address of a load balancer")))
     };
     proxy.balancers.iter().map(parse).collect()
 }
 
-async fn bind_port(address: SocketAddr) -> Result<TcpListener> {
-    TcpListener::bind(address).await.map_err(|error| bind_error(address, error))
+fn bind_port(address: SocketAddr) -> Result<TcpListener> {
+    let bind = || {
+        let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)?;
+        socket.listen(MAX_BACKLOG_CONNECTIONS)
+    };
+    bind().map_err(|error| bind_error(address, error))
 }
 
 fn bind_error(address: SocketAddr, error: std::io::Error) -> Error {

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 /// The number of failures that cause no delay.
 const MAX_UNDELAYED_FAILURES: u32 = 3;
 /// The length of one turn in the queue.
-const TURN_INTERVAL: Duration = Duration::from_micros(62_500);
+const TURN_INTERVAL: Duration = Duration::from_millis(63);
 /// How long the failures of a source count after its last one.
 const FAILURE_TTL: Duration = Duration::from_secs(60);
 /// Maximum number of remembered pairs of address and role.
@@ -36,8 +36,8 @@ pub(crate) struct FailedLogins {
 struct LoginFailureRecord {
     failures: u32,
     expires: Instant,
-    /// Held for one turn. Tokio's mutex is fair, and forgets a waiter that is dropped.
-    queue: Arc<tokio::sync::Mutex<()>>,
+    /// The end of the last turn, locked during each. Tokio's mutex is fair, and forgets a waiter that is dropped.
+    queue: Arc<tokio::sync::Mutex<Instant>>,
 }
 
 impl FailedLogins {
@@ -47,21 +47,25 @@ impl FailedLogins {
 
     /// Waits for the turn of an attempt. Dropping the future gives up the place in the queue.
     pub(crate) async fn throttle_attempt(&self, from: IpAddr, role: &str) {
+        let arrival = self.runtime.now();
         let queue = match self.failed.lock().get(&key(from, role)) {
-            Some(record) if record.failures >= MAX_UNDELAYED_FAILURES && self.runtime.now() < record.expires => {
+            Some(record) if record.failures >= MAX_UNDELAYED_FAILURES && arrival < record.expires => {
                 record.queue.clone()
             }
             _ => return,
         };
-        let _turn = queue.lock().await;
-        self.runtime.sleep(TURN_INTERVAL).await;
+        // A turn is counted from the planned end of the last one, so that late wake-ups on a busy node do not add up.
+        let mut last_turn = queue.lock().await;
+        let turn = arrival.max(*last_turn) + TURN_INTERVAL;
+        self.runtime.sleep_until(turn).await;
+        *last_turn = turn;
     }
 
     /// Records a wrong password.
     pub(crate) fn record_failure(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let mut failed = self.failed.lock();
-        let first = || LoginFailureRecord { failures: 0, expires: now, queue: Arc::default() };
+        let first = || LoginFailureRecord { failures: 0, expires: now, queue: Arc::new(now.into()) };
         let record = failed.get_or_insert_mut(key(from, role), first);
         record.failures = if now < record.expires { record.failures.saturating_add(1) } else { 1 };
         record.expires = now + FAILURE_TTL;
@@ -86,8 +90,7 @@ mod tests {
     use futures::future::join_all;
 
     const FROM: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 1));
-    /// A turn, as the timer rounds it to milliseconds.
-    const TURN: u128 = 63;
+    const TURN: u128 = TURN_INTERVAL.as_millis();
 
     /// Milliseconds until the turn of an attempt comes.
     async fn wait(attempts: &FailedLogins, role: &str) -> u128 {

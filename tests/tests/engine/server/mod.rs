@@ -7,12 +7,16 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
+mod admission;
 mod apply;
 mod client;
 mod copy;
 mod deadline;
 mod decoding;
+mod fuzz;
+mod hba;
 mod limits;
+mod memory;
 mod messages;
 mod notifications;
 mod portals;

@@ -21,7 +21,7 @@ async fn start(options: ServerOptions) -> Server {
 }
 
 /// A client that trusts this authority and speaks this protocol.
-fn trusting(authority: &str, protocols: &[&[u8]]) -> MakeRustlsConnect {
+pub(super) fn trusting(authority: &str, protocols: &[&[u8]]) -> MakeRustlsConnect {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(authority.as_bytes()).unwrap()).unwrap();
     let builder = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
@@ -45,7 +45,7 @@ async fn connect(config: &Config, tls: MakeRustlsConnect) -> Result<Client, toki
     Ok(client)
 }
 
-async fn authority(server: &Server) -> String {
+pub(super) async fn authority(server: &Server) -> String {
     server.node.gateway().cluster.authority().await.unwrap()
 }
 
@@ -144,7 +144,7 @@ async fn a_listener_says_what_is_wrong_with_its_certificate() {
 }
 
 /// Roles `ann` with the password `secret`, and `bob` without one.
-async fn with_roles(options: ServerOptions) -> Server {
+pub(super) async fn with_roles(options: ServerOptions) -> Server {
     let server = start(options.with_passwords()).await;
     let database = server.node.db();
     database.execute("CREATE ROLE ann LOGIN PASSWORD 'secret'", ()).await.unwrap();
