@@ -28,6 +28,7 @@ pub struct Client {
     state: ClientState,
     /// The first error of the query under way, which is reported at its ReadyForQuery.
     failed: Option<Error>,
+    pub(crate) has_shown_certificate: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +71,21 @@ impl Client {
                 _ => {}
             }
         }
-        Ok(Client { channel, place, process_id, secret, server_version, state: ClientState::Ready, failed: None })
+        Ok(Client {
+            channel,
+            place,
+            process_id,
+            secret,
+            server_version,
+            state: ClientState::Ready,
+            failed: None,
+            has_shown_certificate: false,
+        })
+    }
+
+    /// Whether the server has asked for the client's certificate, and got it.
+    pub fn has_shown_certificate(&self) -> bool {
+        self.has_shown_certificate
     }
 
     /// Runs statements, and returns the rows of all of them as text.

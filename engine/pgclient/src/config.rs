@@ -1,5 +1,6 @@
 //! From a connection string to a session: which servers are tried, as which role, and which of them will do.
 
+use crate::certificate::CertificateOptions;
 use crate::channel::{MAX_MESSAGE_BYTES, MessageChannel};
 use crate::client::Client;
 use crate::conninfo::{Conninfo, EnvReader, file_or_home_default, lookup_passfile_password};
@@ -52,6 +53,7 @@ pub struct Config {
     password_file: Option<PathBuf>,
     warn: fn(&str),
     tls: TlsOptions,
+    certificate: CertificateOptions,
     demands: AuthRequirements,
     wanted: TargetSessionAttrs,
     timeout: Duration,
@@ -105,7 +107,7 @@ impl Server {
 
 impl Config {
     /// Reads a URL or `keyword=value` pairs, as libpq does. Without an environment, the string stands alone: no file
-    /// of services or passwords completes it.
+    /// of services, passwords or keys completes it.
     pub fn parse(
         text: &str,
         defaults: ConnectionDefaults,
@@ -115,7 +117,10 @@ impl Config {
             Some(environment) => Conninfo::read(text, environment)?,
             None => Conninfo::parse_standalone(text)?,
         };
-        let config = Config::from_conninfo(&info, defaults, environment.unwrap_or(&|_| None))?;
+        let config = match environment {
+            Some(environment) => Config::from_conninfo(&info, defaults, environment)?,
+            None => Config::new(&info, defaults, &|_| None, CertificateOptions::from_text(&info)?)?,
+        };
         if config.servers.iter().any(|server| server.address.starts_with('/')) {
             return Err("the host is a Unix socket, which is not supported; use a host name".to_owned());
         }
@@ -127,6 +132,15 @@ impl Config {
         info: &Conninfo,
         defaults: ConnectionDefaults,
         environment: EnvReader<'_>,
+    ) -> Result<Config, String> {
+        Config::new(info, defaults, environment, CertificateOptions::from_files(info, environment)?)
+    }
+
+    fn new(
+        info: &Conninfo,
+        defaults: ConnectionDefaults,
+        environment: EnvReader<'_>,
+        certificate: CertificateOptions,
     ) -> Result<Config, String> {
         let wanted = [
             ("any", TargetSessionAttrs::Any),
@@ -157,6 +171,7 @@ impl Config {
             password_file: file_or_home_default(info.get("passfile").map(str::to_owned), ".pgpass", environment),
             warn: |warning| tracing::warn!("{warning}"),
             tls: TlsOptions::of(info, environment)?,
+            certificate,
             demands: AuthRequirements::of(info)?,
             wanted: info.parse_choice("target_session_attrs", &wanted)?.unwrap_or(TargetSessionAttrs::Any),
             timeout,
@@ -222,6 +237,11 @@ impl Config {
         self.tls.is_required()
     }
 
+    /// The values of `sslcert` and `sslkey` for a string that stands alone; `None` if there is no certificate.
+    pub fn certificate_as_pem(&self) -> Result<Option<[String; 2]>, String> {
+        self.certificate.to_pem()
+    }
+
     /// Whether a password is given, apart from a file.
     pub fn has_password(&self) -> bool {
         self.password.is_some()
@@ -284,7 +304,9 @@ impl Config {
             let kind = if is_absent { ErrorKind::Absent } else { ErrorKind::Lost };
             Error::new(kind, format!("cannot connect to {}: {error}", server.host_and_port()))
         })?;
-        self.tls.secure(socket, &server.host).await
+        let secured = self.tls.secure(socket, &server.host, &self.certificate).await?;
+        self.certificate.check(&secured.certificate)?;
+        Ok(secured)
     }
 
     async fn start_session_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
@@ -293,7 +315,10 @@ impl Config {
         let further = self.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let parameters = [("user", &*self.user), ("database", &*self.database)].into_iter().chain(further).collect();
         let channel = MessageChannel::new(secured.stream, self.max_message);
-        let mut client = Client::start(channel, server.host_and_port(), parameters, login).await?;
+        let mut client = Client::start(channel, server.host_and_port(), parameters, login)
+            .await
+            .map_err(|error| secured.certificate.explain(error))?;
+        client.has_shown_certificate = secured.certificate.is_shown;
         let (question, wanted, kinds) = match self.wanted {
             TargetSessionAttrs::Any => return Ok(client),
             TargetSessionAttrs::ReadOnly(wanted) => ("SHOW transaction_read_only", wanted, ["read-write", "read-only"]),

@@ -36,14 +36,14 @@ const KEYWORDS: [(&str, &str); 41] = [
     ("sslrootcert", "PGSSLROOTCERT"),
     ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION"),
     ("ssl_max_protocol_version", "PGSSLMAXPROTOCOLVERSION"),
-    // Refused if their value demands something that this client cannot do.
+    ("sslcert", "PGSSLCERT"),
+    ("sslkey", "PGSSLKEY"),
     ("sslcertmode", "PGSSLCERTMODE"),
+    // Refused if their value demands something that this client cannot do.
     ("sslcrl", "PGSSLCRL"),
     ("sslcrldir", "PGSSLCRLDIR"),
     ("gssencmode", "PGGSSENCMODE"),
-    // Without effect: this client shows no certificate and uses no Unix socket, and its sessions are in UTF-8.
-    ("sslcert", ""),
-    ("sslkey", ""),
+    // Without effect: this client reads no encrypted key and uses no Unix socket, and its sessions are in UTF-8.
     ("sslpassword", ""),
     ("sslsni", ""),
     ("sslcompression", ""),
@@ -77,9 +77,16 @@ pub fn is_conninfo(text: &str) -> bool {
     text.contains("://") || before_signs.any(|part| part.split_whitespace().last().and_then(keyword).is_some())
 }
 
-/// A connection string as `keyword=value` pairs, without its passwords; empty if it is malformed.
+/// A connection string as `keyword=value` pairs, without its passwords and PEM texts; empty if it is malformed.
 pub fn without_password(text: &str) -> String {
-    Conninfo::of_text(text).map(|info| info.without(&["password", "sslpassword"]).text()).unwrap_or_default()
+    let Ok(mut info) = Conninfo::of_text(text) else { return String::new() };
+    info.0.retain(|_, value| !is_pem_text(value));
+    info.without(&["password", "sslpassword"]).text()
+}
+
+/// Whether a value is a certificate or a key, and not the name of its file.
+pub(crate) fn is_pem_text(value: &str) -> bool {
+    value.contains("-----BEGIN")
 }
 
 impl Conninfo {

@@ -6,12 +6,14 @@
 //!   the string  servers   bytes          password queries   messages
 //!               in turn                           and COPY
 //! ```
-//! `replication` has the messages that travel inside the COPY of a replication connection.
+//! `certificate` has the certificate that the client shows. `replication` has the messages that travel inside the COPY
+//! of a replication connection.
 //!
-//! Invariant: no error, and no text made for display, holds a password.
+//! Invariant: no error, and no text made for display, holds a password or a key.
 //! Invariant: nothing that a server sends causes a panic, or an allocation beyond the caller's limit.
 //! Invariant: connections come from a [`SocketDialer`], and time from a [`quorate_net::Runtime`].
 
+mod certificate;
 mod channel;
 mod client;
 mod config;

@@ -14,6 +14,7 @@
 //!
 //! Whatever is checked, a password proves that both sides see the same certificate ([`SecuredSocket::binding`]).
 
+use crate::certificate::{CertificateOffer, CertificateOptions, CertificateOutcome};
 use crate::conninfo::{Conninfo, EnvReader, file_or_home_default};
 use crate::dial::ByteStream;
 use crate::error::{Error, ErrorKind};
@@ -30,8 +31,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 
 const ALPN_PROTOCOL: &[u8] = b"postgresql";
-/// Maximum bytes of a file of authorities. A node reads the file that a statement names.
-const MAX_ROOT_CERT_FILE_BYTES: u64 = 16 << 20;
+/// Maximum bytes of a file of certificates. A node reads the file of authorities that a statement names.
+const MAX_CERTIFICATE_FILE_BYTES: u64 = 16 << 20;
 
 /// The TLS options of a connection string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -58,6 +59,13 @@ pub(crate) struct SecuredSocket {
     pub(crate) stream: Box<dyn ByteStream>,
     /// The hash of the server's certificate, which a password is bound to (RFC 5929, `tls-server-end-point`).
     pub(crate) binding: Option<Vec<u8>>,
+    pub(crate) certificate: CertificateOutcome,
+}
+
+impl SecuredSocket {
+    fn plain(stream: Box<dyn ByteStream>) -> SecuredSocket {
+        SecuredSocket { stream, binding: None, certificate: CertificateOutcome::default() }
+    }
 }
 
 impl TlsOptions {
@@ -86,7 +94,6 @@ impl TlsOptions {
         let most = info.parse_choice("ssl_max_protocol_version", &minors[2..])?.unwrap_or(3);
         let unmet = [
             (info.get("gssencmode") == Some("require"), "gssencmode=require: GSSAPI is not supported"),
-            (info.get("sslcertmode") == Some("require"), "sslcertmode=require: client certificates are not supported"),
             (
                 mode >= SslMode::Require && info.get("sslcrl").or(info.get("sslcrldir")).is_some(),
                 "sslcrl and sslcrldir: lists of revoked certificates are not supported",
@@ -104,14 +111,19 @@ impl TlsOptions {
     }
 
     /// Performs the TLS handshake with `host`, if the mode asks for TLS and the server offers it.
-    pub(crate) async fn secure(&self, mut socket: Box<dyn ByteStream>, host: &str) -> Result<SecuredSocket, Error> {
+    pub(crate) async fn secure(
+        &self,
+        mut socket: Box<dyn ByteStream>,
+        host: &str,
+        certificate: &CertificateOptions,
+    ) -> Result<SecuredSocket, Error> {
         let broken = |error: io::Error| {
             // rustls reports a certificate or an alert as invalid data.
             let kind = if error.kind() == io::ErrorKind::InvalidData { ErrorKind::Refused } else { ErrorKind::Lost };
             Error::new(kind, format!("no TLS connection to {host}: {error}"))
         };
         if self.mode == SslMode::Disable {
-            return Ok(SecuredSocket { stream: socket, binding: None });
+            return Ok(SecuredSocket::plain(socket));
         }
         if !self.direct {
             let mut request = bytes::BytesMut::new();
@@ -124,17 +136,21 @@ impl TlsOptions {
                     let message = format!("{host} answers the question for TLS with an error");
                     return Err(Error::new(ErrorKind::Lost, message));
                 }
-                _ if self.mode == SslMode::Prefer => return Ok(SecuredSocket { stream: socket, binding: None }),
+                _ if self.mode == SslMode::Prefer => return Ok(SecuredSocket::plain(socket)),
                 _ => return Err(Error::refused(format!("{host} does not offer TLS, which sslmode asks for"))),
             }
         }
-        let config = self.config().map_err(Error::refused)?;
+        let mut config = self.config().map_err(Error::refused)?;
+        let offer = Arc::new(CertificateOffer::new(certificate.clone()));
+        config.client_auth_cert_resolver = offer.clone();
         let name = ServerName::try_from(host.to_owned());
         let name = name.map_err(|_| Error::refused(format!("\"{host}\" is no host name")))?;
-        let stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await.map_err(broken)?;
+        let stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await;
+        let certificate = offer.outcome()?;
+        let stream = stream.map_err(|error| certificate.explain(broken(error)))?;
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let binding = shown.and_then(channel_binding_hash);
-        Ok(SecuredSocket { stream: Box::new(stream), binding })
+        Ok(SecuredSocket { stream: Box::new(stream), binding, certificate })
     }
 
     fn config(&self) -> Result<ClientConfig, String> {
@@ -166,14 +182,19 @@ impl SslMode {
     ];
 }
 
-fn read(path: &Path) -> Result<ServerCertPolicy, String> {
-    let failed = |why: String| format!("sslrootcert={}: {why}", path.display());
+pub(crate) fn read_limited_file(path: &Path) -> Result<Vec<u8>, String> {
     let mut text = Vec::new();
     let read =
-        std::fs::File::open(path).and_then(|file| file.take(MAX_ROOT_CERT_FILE_BYTES + 1).read_to_end(&mut text));
-    if read.map_err(|error| failed(error.to_string()))? as u64 > MAX_ROOT_CERT_FILE_BYTES {
-        return Err(failed(format!("it is larger than {} MiB", MAX_ROOT_CERT_FILE_BYTES >> 20)));
+        std::fs::File::open(path).and_then(|file| file.take(MAX_CERTIFICATE_FILE_BYTES + 1).read_to_end(&mut text));
+    if read.map_err(|error| error.to_string())? as u64 > MAX_CERTIFICATE_FILE_BYTES {
+        return Err(format!("it is larger than {} MiB", MAX_CERTIFICATE_FILE_BYTES >> 20));
     }
+    Ok(text)
+}
+
+fn read(path: &Path) -> Result<ServerCertPolicy, String> {
+    let failed = |why: String| format!("sslrootcert={}: {why}", path.display());
+    let text = read_limited_file(path).map_err(failed)?;
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     let all = all.map_err(|error| failed(error.to_string()))?;
     ServerCertPolicy::from_certificates(all).ok_or_else(|| failed("there is no certificate in it".to_owned()))
@@ -200,14 +221,13 @@ mod tests {
     #[test]
     fn connection_strings_say_how_much_is_checked() {
         let of = |text: &str| TlsOptions::of(&Conninfo::read(text, &|_| None)?, &|_| None);
-        let tls = of("sslmode=verify-full sslrootcert=/tmp/ca.crt sslcert=unused ssl_min_protocol_version=TLSv1.3");
+        let tls = of("sslmode=verify-full sslrootcert=/tmp/ca.crt ssl_min_protocol_version=TLSv1.3");
         let root = Some("/tmp/ca.crt".into());
         assert_eq!(tls, Ok(TlsOptions { mode: SslMode::VerifyFull, direct: false, root, excluded: [true, false] }));
         assert_eq!(of("sslrootcert=system").unwrap().mode, SslMode::VerifyFull);
         for (options, why) in [
             ("sslmode=full", "one of: disable, allow"),
             ("sslnegotiation=direct", "needs sslmode=require"),
-            ("sslcertmode=require", "client certificates"),
             ("gssencmode=require", "GSSAPI"),
             ("sslmode=verify-ca sslcrl=list", "revoked"),
             ("sslrootcert=system sslmode=require", "needs sslmode=verify-full"),

@@ -1,6 +1,6 @@
 //! A replication connection to the source of a subscription.
 //!
-//! Invariant: nothing of the node's environment or files goes into a connection, unless its string names the file.
+//! Invariant: nothing of the node's environment or files goes into a connection, but the `sslrootcert` that its string names.
 
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
@@ -141,7 +141,9 @@ impl SourceConnection {
         let config = parameters.fold(config, |config, (name, value)| config.with_parameter(name, value));
         let (dial, runtime) = (gateway.jobs.dialer(), gateway.runtime.clone());
         let client = config.connect(&*dial, &runtime).await.map_err(|error| {
-            Error::new(SqlState::CONNECTION_FAILURE, format!("could not connect to the publisher: {error}"))
+            let failure =
+                Error::new(SqlState::CONNECTION_FAILURE, format!("could not connect to the publisher: {error}"));
+            error.hint.into_iter().fold(failure, Error::with_hint)
         })?;
         let mut source = SourceConnection { client, runtime, timeout };
         match source.client.server_version() {

@@ -59,6 +59,11 @@ impl RemoteConnector {
         self.config.requires_tls()
     }
 
+    /// Whether a connection string or the environment names a certificate for the client.
+    pub(crate) fn names_certificate(text: &str, environment: EnvReader<'_>) -> bool {
+        Conninfo::read(text, environment).is_ok_and(|info| info.get("sslcert").is_some())
+    }
+
     /// A connection to the first server for another client of the protocol, encrypted as the connection string wants
     /// it.
     pub async fn dial(&self) -> Result<quorate_bench::target::DialedConnection, SqlError> {

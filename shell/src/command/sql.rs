@@ -25,7 +25,8 @@ Examples:
 /// Variables of libpq that make a server the target if none is given.
 const SERVER_ENV_VARS: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
 /// The only variables that apply when connecting to the node of a directory.
-const PASSWORD_ENV_VARS: [&str; 4] = ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "HOME"];
+const CREDENTIAL_ENV_VARS: [&str; 6] =
+    ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "PGSSLCERT", "PGSSLKEY", "HOME"];
 
 /// SQL shell: in memory, on a directory, or on a server.
 #[derive(Debug, Args)]
@@ -234,7 +235,7 @@ impl OpenedTarget {
     /// Reaches the node that runs in a directory.
     pub(super) fn connect_to_local_node(place: &LocalNode) -> Result<OpenedTarget, Failure> {
         OpenedTarget::connect_remote(&place.url(), &|name| {
-            non_empty_env_var(name).filter(|_| PASSWORD_ENV_VARS.contains(&name))
+            non_empty_env_var(name).filter(|_| CREDENTIAL_ENV_VARS.contains(&name))
         })
     }
 

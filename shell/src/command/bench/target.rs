@@ -127,8 +127,9 @@ pub(super) fn remote_target(urls: &[String], protocol: QueryProtocol) -> Result<
         return Err(Failure::new(ExitStatus::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
     }
     let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &non_empty_env_var)).collect();
-    // Use TLS only if the URL demands it: its cost would distort runs on loopback.
-    if !parsed.iter().flatten().any(RemoteConnector::requires_tls) {
+    // Use TLS only if the URL demands it or has a certificate: its cost would distort runs on loopback.
+    let has_certificate = urls.iter().any(|url| RemoteConnector::names_certificate(url, &non_empty_env_var));
+    if !has_certificate && !parsed.iter().flatten().any(RemoteConnector::requires_tls) {
         return Ok(Arc::new(PostgresTarget { urls: urls.to_vec(), protocol }));
     }
     let usage = |why: String| Failure::new(ExitStatus::Usage, why);

@@ -307,7 +307,11 @@ fn report_roles(roles: &SourceRoles, report: &mut MigrationReport) {
             "only a superuser of the source can read passwords; set them again",
             &roles.with_hidden_password,
         ),
-        (ReportLevel::Note, "these roles have no password, and the target has no pg_hba.conf", &roles.without_password),
+        (
+            ReportLevel::Note,
+            "these roles have no password, and the source's pg_hba.conf does not move",
+            &roles.without_password,
+        ),
         (ReportLevel::Note, "these roles become superusers of the whole target", &roles.superusers),
         (ReportLevel::Note, "these roles exist at the target, and keep their attributes and passwords", &roles.kept),
     ] {

@@ -71,6 +71,8 @@ pub(super) struct SourceDatabase {
     info: Conninfo,
     /// The string of `--source-for-nodes`.
     for_nodes: Option<Conninfo>,
+    /// The PEM texts of the certificate and the key that the nodes show, since they read no such files.
+    certificate_for_nodes: Option<[String; 2]>,
     pub(super) session: SourceSession,
     /// The major version.
     pub(super) version: u32,
@@ -108,6 +110,8 @@ impl SourceDatabase {
         };
         let password = config.password_for_address(client.server_address()).unwrap_or_default();
         let info = self_contained_conninfo(info, &config, &String::from_utf8_lossy(&password));
+        let certificate_for_nodes = certificate_for_nodes(for_nodes.as_ref(), &config, &client)
+            .map_err(|why| unusable("the certificate for the nodes", why))?;
         let version = client.server_version();
         if version < 15 {
             let message = format!("the source is PostgreSQL {version}, and a move needs 15 or later");
@@ -124,7 +128,16 @@ impl SourceDatabase {
                  FROM pg_database WHERE datname = current_database()",
             )
             .await?;
-        Ok(SourceDatabase { config, info, for_nodes, session, version, identity: format!("{cluster}/{oid}"), oid })
+        Ok(SourceDatabase {
+            config,
+            info,
+            for_nodes,
+            certificate_for_nodes,
+            session,
+            version,
+            identity: format!("{cluster}/{oid}"),
+            oid,
+        })
     }
 
     /// Another session.
@@ -173,9 +186,13 @@ impl SourceDatabase {
         self.for_nodes.is_some()
     }
 
-    /// The connection string for the subscription, with the password.
+    /// The connection string for the subscription, with the password and the key.
     pub(super) fn subscription_conninfo(&self) -> String {
-        let Some(info) = self.for_nodes.clone() else { return self.info.text() };
+        let info = self.for_nodes.as_ref().unwrap_or(&self.info).clone().without(&["sslcert", "sslkey"]);
+        let info = match &self.certificate_for_nodes {
+            Some([certificate, key]) => info.or("sslcert", certificate).or("sslkey", key),
+            None => info,
+        };
         // A string that names only the address must not weaken TLS.
         let inherited = ["user", "password", "dbname", "sslmode", "sslrootcert", "channel_binding", "require_auth"];
         let inherited = inherited.into_iter().filter_map(|keyword| Some((keyword, self.info.get(keyword)?)));
@@ -215,6 +232,21 @@ pub(super) fn is_published_sql(oid: &str) -> String {
         "{oid} IN (SELECT r.prrelid FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid \
          WHERE p.pubname = '{PUBLICATION_NAME}')"
     )
+}
+
+/// The certificate that `--source-for-nodes` names, or else the command's own if the source has asked for it.
+fn certificate_for_nodes(
+    for_nodes: Option<&Conninfo>,
+    config: &Config,
+    client: &Client,
+) -> Result<Option<[String; 2]>, String> {
+    match for_nodes {
+        Some(info) if info.get("sslcert").is_some() || info.get("sslcertmode") == Some("disable") => {
+            Config::from_conninfo(info, CONNECTION_DEFAULTS, &non_empty_env_var)?.certificate_as_pem()
+        }
+        _ if client.has_shown_certificate() => config.certificate_as_pem(),
+        _ => Ok(None),
+    }
 }
 
 /// Makes a string stand alone: pg_dump has other defaults than this command, and a node has neither its environment
