@@ -89,6 +89,32 @@ fn access_in_a_namespace() {
 
     drop(server);
     assert_eq!(start_open_node(&node).2, None, "root has one");
+    with_a_ticket_from_elsewhere(directory.path());
+}
+
+/// The console's one-time address and its cookie are exempt from the access rules only on loopback.
+fn with_a_ticket_from_elsewhere(directory: &Path) {
+    if !has_prerequisite("curl", Command::new("curl").arg("--version").output().is_ok()) {
+        return;
+    }
+    let node = directory.join("console");
+    let target = node.to_str().unwrap();
+    assert_eq!(run(["sql", target, "-e", "SELECT quorate.set_hba_rules('host all all all reject')"]).code, 0);
+    // The namespace has no other listener on this port.
+    let mut server = WatchedNode::with(&node, &["--http-addr", "0.0.0.0:7999"]);
+    server.until("  data ");
+    let ask = |host: &str, path: &str, options: &[&str]| {
+        let origin = format!("https://{host}:7999");
+        let mut curl = Command::new("curl");
+        curl.args(["-sik", "--noproxy", "*", "-H", &format!("Origin: {origin}")]).args(options);
+        Ran::from(curl.arg(format!("{origin}{path}")).output().unwrap()).out
+    };
+    let ticket = format!("ticket={}", run(["console", target]).out.trim().rsplit('#').next().unwrap());
+    assert!(ask(ELSEWHERE, "/login", &["-d", &ticket]).contains("pg_hba.conf rejects"));
+    let answer = ask("127.0.0.1", "/login", &["-d", &ticket]);
+    let cookie = answer.split_once("set-cookie: ").unwrap().1.split_once(';').unwrap().0;
+    assert!(ask("127.0.0.1", "/nodes", &["-b", cookie]).starts_with("HTTP/1.1 200"));
+    assert!(ask(ELSEWHERE, "/nodes", &["-b", cookie]).starts_with("HTTP/1.1 303"));
 }
 
 /// libpq, where it is installed.

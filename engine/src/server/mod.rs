@@ -24,9 +24,10 @@
 //! waits for it (Sync, Flush, the end of a simple query, an error) or when it has grown large.
 //!
 //! Clients of a loopback listener are trusted, unless it or the cluster requires passwords. On other addresses every client
-//! needs a password, and other machines TLS; there is no `pg_hba.conf`.
+//! needs a password, and other machines TLS; access rules in the format of `pg_hba.conf` narrow that.
 //!
-//! Invariant: bytes of a client never panic, and memory held for them is bounded by [`ServerOptions::max_message_bytes`].
+//! Invariant: bytes of a client never panic. Beyond a small buffer each way, their memory is charged to the session.
+//! Invariant: a client that has not logged in can send only small messages.
 //! Invariant: a connection that panics ends alone.
 //! Invariant: this module never runs a statement by itself; [`crate::session::Session`] does.
 

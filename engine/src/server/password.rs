@@ -52,13 +52,13 @@ impl PasswordAuthenticator {
     pub(super) async fn check(
         &self,
         claim: &UnverifiedLogin<'_>,
-        session: &Session,
+        session: &mut Session,
         input: &mut MessageReader,
         output: &mut MessageWriter,
     ) -> ConnectionResult<()> {
         let told = |error| Disconnect::Fatal(self.gateway.client_facing_error(error));
         let invented = self.mock_verifier(claim.role).await.map_err(told)?;
-        let verifier = session.password_verifier().await.map_err(told)?;
+        let verifier = session.password_verifier().await.map_err(Disconnect::Fatal)?;
         let verifier = verifier.as_deref().and_then(password::read).unwrap_or(invented);
 
         let certificate_hash = claim.origin.shown.as_ref().and_then(|shown| shown.binding.as_deref());
@@ -108,17 +108,20 @@ impl PasswordAuthenticator {
     }
 }
 
-/// The next message, which must answer the last authentication request.
+/// The next message, which must answer the last authentication request. Any other is refused at its first byte.
 async fn read_auth_response(input: &mut MessageReader) -> ConnectionResult<Frame> {
     loop {
-        match input.take_frame()? {
-            Some(frame) if frame.kind == frontend::SASL_RESPONSE_TAG => return Ok(frame),
+        match input.peek() {
+            None | Some(frontend::SASL_RESPONSE_TAG) => {}
             // A client without a password disconnects, prompts its user, and connects again.
-            Some(frame) if frame.kind == frontend::TERMINATE_TAG => return Err(Disconnect::Gone),
-            Some(frame) => {
-                let message = format!("expected SASL response, got message type {}", frame.kind);
+            Some(frontend::TERMINATE_TAG) => return Err(Disconnect::Gone),
+            Some(kind) => {
+                let message = format!("expected SASL response, got message type {kind}");
                 return Err(Disconnect::Fatal(protocol_violation_error(message)));
             }
+        }
+        match input.take_frame()? {
+            Some(frame) => return Ok(frame),
             None => input.fill().await?,
         }
     }

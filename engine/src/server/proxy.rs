@@ -67,21 +67,3 @@ fn invalid_header(message: &'static str) -> Disconnect {
     let hint = "Connect through the load balancer. In HAProxy, give each server the option send-proxy-v2.";
     Disconnect::Fatal(protocol_violation_error(message).with_hint(hint))
 }
-
-/// A network of load balancers.
-pub(super) struct Network(IpAddr, u32);
-
-impl Network {
-    pub(super) fn parse(text: &str) -> Option<Network> {
-        let (address, length) = text.split_once('/').unwrap_or((text, "128"));
-        Some(Network(address.parse().ok()?, length.parse().ok()?))
-    }
-
-    pub(super) fn contains(&self, address: IpAddr) -> bool {
-        match (self.0, address) {
-            (IpAddr::V4(own), IpAddr::V4(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros() >= self.1.min(32),
-            (IpAddr::V6(own), IpAddr::V6(other)) => (own.to_bits() ^ other.to_bits()).leading_zeros() >= self.1,
-            _ => false,
-        }
-    }
-}

@@ -13,12 +13,14 @@
 //!
 //! Invariant: a transaction never works with a view older than its own S.
 
+use super::hba::{HBA_RULES_ID, read_hba_rules};
 use super::store::{self, COMMENT_PREFIX, DESCRIPTOR_PREFIX, RECORD_PREFIX, STAMP_PREFIX, read_id};
+use crate::hba::HbaRules;
 use bytes::Bytes;
 use imbl::OrdMap;
 use parking_lot::RwLock;
 use quorate_net::codec;
-use quorate_planner::catalog::{CatalogEntries, CatalogView, Descriptor, OwnershipRecord};
+use quorate_planner::catalog::{CatalogEntries, CatalogEntryKind, CatalogView, Descriptor, OwnershipRecord};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
@@ -83,6 +85,7 @@ fn are_changes_stamped(stamps: &ChangeStamps) -> bool {
 struct CatalogSnapshot {
     view: Arc<CatalogView>,
     stamps: ChangeStamps,
+    hba_rules: Option<Arc<HbaRules>>,
 }
 
 /// The newest catalog that a node has read. The lock is held only to swap a pointer, and never inside another lock.
@@ -102,6 +105,11 @@ impl CatalogCache {
     /// The newest catalog read so far, if any. It may be stale, which suits uses such as name completion.
     pub fn latest(&self) -> Option<Arc<CatalogView>> {
         self.current.read().as_ref().map(|current| current.view.clone())
+    }
+
+    /// The access rules of [`CatalogCache::latest`], if it has any.
+    pub fn latest_hba_rules(&self) -> Option<Arc<HbaRules>> {
+        self.current.read().as_ref()?.hba_rules.clone()
     }
 
     /// The version of [`CatalogCache::latest`]; 0 if there is none.
@@ -134,7 +142,9 @@ impl CatalogCache {
 
 /// The catalog at the transaction's S, made from an older or newer one.
 async fn load(txn: &mut Transaction, known: CatalogSnapshot) -> Result<CatalogSnapshot> {
-    let CatalogSnapshot { view, mut stamps } = known;
+    let CatalogSnapshot { view, mut stamps, mut hba_rules } = known;
+    let hba_stamp = |stamps: &ChangeStamps| stamps.get(&(HBA_RULES_ID >> IDS_PER_STAMP_LOG2)).cloned();
+    let known_hba_stamp = hba_stamp(&stamps);
     let changed = match changed_ids(txn, &mut stamps).await? {
         Some(changed) => changed,
         None => {
@@ -146,7 +156,10 @@ async fn load(txn: &mut Transaction, known: CatalogSnapshot) -> Result<CatalogSn
     for ids in &changed {
         read_entries(txn, ids, &mut entries).await?;
     }
-    Ok(CatalogSnapshot { view: Arc::new(view.updated(txn.catalog_id().0, &changed, entries)), stamps })
+    if hba_stamp(&stamps) != known_hba_stamp {
+        hba_rules = read_hba_rules(txn).await?.map(Arc::new);
+    }
+    Ok(CatalogSnapshot { view: Arc::new(view.updated(txn.catalog_id().0, &changed, entries)), stamps, hba_rules })
 }
 
 /// Updates the stamps and returns the runs of ids whose rows may differ; `None` if all have to be read.
@@ -203,12 +216,14 @@ async fn read_stamps(
 async fn read_entries(txn: &mut Transaction, ids: &RangeInclusive<u32>, entries: &mut CatalogEntries) -> Result<()> {
     for (id, _, value) in read_catalog_rows(txn, DESCRIPTOR_PREFIX, ids).await? {
         entries.descriptors.insert(id, Descriptor::from_bytes(&value)?);
+        entries.stored_bytes.push((id, CatalogEntryKind::Descriptor, value.len()));
     }
     for (id, column, value) in read_catalog_rows(txn, COMMENT_PREFIX, ids).await? {
         entries.comments.push((id, column, String::from_utf8_lossy(&value).into_owned()));
     }
     for (id, _, value) in read_catalog_rows(txn, RECORD_PREFIX, ids).await? {
         entries.records.push((id, OwnershipRecord::from_bytes(&value)?));
+        entries.stored_bytes.push((id, CatalogEntryKind::Record, value.len()));
     }
     Ok(())
 }

@@ -9,6 +9,7 @@
 //!   table_lock.rs   LOCK TABLE
 //!   spans.rs        the keys of tables, and the tables of keys
 //!   detached.rs     the records of prepared transactions
+//!   hba.rs          the stored text of the access rules
 //! ```
 
 mod cache;
@@ -16,6 +17,7 @@ mod compare;
 mod dependencies;
 pub mod detached;
 mod gates;
+pub(crate) mod hba;
 pub(crate) mod ids;
 pub(crate) mod read_filter;
 mod spans;

@@ -23,6 +23,10 @@ pub enum ClusterCall {
     DrainNode(u64),
     /// `quorate.set_cluster_setting(name, value)`
     SetSetting(String, String),
+    /// `quorate.set_hba_rules(text)`
+    SetHbaRules(Option<String>),
+    /// `quorate.hba_rules()`
+    HbaRules,
     /// `quorate.ca_certificate()`
     CaCertificate,
     /// `quorate.txn_status(token)`

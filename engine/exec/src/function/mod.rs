@@ -4,6 +4,7 @@
 //! catalog. `sets` hands out the rows of functions that return them.
 
 pub(crate) mod definition;
+pub(crate) mod hba;
 mod history;
 mod index_definition;
 pub(crate) mod monitor;

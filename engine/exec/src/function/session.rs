@@ -71,6 +71,8 @@ pub fn call(function: SessionFn, call: &SessionFunctionCall<'_>) -> Result<Value
         F::RecommissionNode => change_cluster(call, "recommission_node", |node| ClusterCall::Decommission(node, false)),
         F::DrainNode => change_cluster(call, "drain_node", ClusterCall::DrainNode),
         F::SetClusterSetting => set_cluster_setting(call),
+        F::SetHbaRules => super::hba::request_change(call),
+        F::HbaRules => super::hba::request_text(call),
         F::RemoveNode => change_cluster(call, "remove_node", ClusterCall::RemoveNode),
         F::CaCertificate => request_cluster_call(call, ClusterCall::CaCertificate, "ca_certificate()"),
         F::TxnStatus => commit_token(call.text(0))

@@ -8,6 +8,7 @@ use super::progress::{CommandProgress, ProgressCommand, ProgressTracker};
 use super::statements::FinishedStatement;
 use crate::change::RowChange;
 use crate::clock::wall_to_pg;
+use crate::hba::HbaConnection;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -178,6 +179,8 @@ struct LiveSessionState {
     changed: Option<Instant>,
     tally: DatabaseCounters,
     server: Option<IpAddr>,
+    /// The connection, if access rules apply to it.
+    hba_connection: Option<HbaConnection>,
     progress: Weak<Mutex<CommandProgress>>,
 }
 
@@ -304,6 +307,15 @@ impl SessionActivity {
         (live.status.peer, live.server) = (Some(peer), Some(server));
     }
 
+    /// Notes that access rules apply to the session's connection.
+    pub fn set_hba_connection(&self, connection: HbaConnection) {
+        self.live.lock().hba_connection = Some(connection);
+    }
+
+    pub(crate) fn hba_connection(&self) -> Option<HbaConnection> {
+        self.live.lock().hba_connection.clone()
+    }
+
     pub(crate) fn server_address(&self) -> Option<IpAddr> {
         self.live.lock().server
     }
@@ -323,7 +335,7 @@ impl SessionActivity {
 
     /// Notes the session's `application_name`.
     pub fn set_application(&self, name: &str) {
-        name.clone_into(&mut self.live.lock().status.application);
+        name[..name.floor_char_boundary(MAX_QUERY_TEXT_BYTES)].clone_into(&mut self.live.lock().status.application);
     }
 
     /// The session begins to work on `text`.

@@ -16,7 +16,7 @@
 //!   collations.rs   pg_collation                                  publications.rs   pg_publication, ...
 //!   statistics_objects.rs   pg_statistic_ext                      jobs.rs      quorate.jobs
 //!   cluster_tables.rs   quorate.nodes, quorate.ranges, ...        functions.rs the functions that show the catalog
-//!   holds.rs        quorate.holds
+//!   holds.rs        quorate.holds                                 hba.rs       pg_hba_file_rules
 //!   subscriptions.rs   pg_subscription, pg_stat_subscription, quorate.subscriptions, ...
 //! ```
 //! Built-in functions, operators, types and the like are facts (`catalog::system::facts`). Tables of things that do not
@@ -32,6 +32,7 @@ mod depend;
 mod describe;
 mod extensions;
 pub(crate) mod functions;
+mod hba;
 mod holds;
 mod indexes;
 mod information;
@@ -135,6 +136,8 @@ pub async fn rows(asked: &SystemTableQuery<'_>, context: &mut Context<'_>) -> Re
             );
         }
         return Ok(rows.rows);
+    } else if table.name == "pg_hba_file_rules" {
+        Box::pin(hba::rows(context.client, &facts, table.oid)).await?
     } else if table.name == "pg_prepared_xacts" {
         cluster::prepared_rows(facts.cluster.as_ref()).await?
     } else {

@@ -4,6 +4,7 @@
 //!  key                         value
 //!  03 f0 'a'                   FormerAuthority: the end of the CA certificate that was replaced last
 //!  03 f0 'c'                   ClusterRecord: id, name, CA certificate and key (readable by member nodes only)
+//!  03 f0 'h'                   the text of the access rules, which `quorate_exec::catalog` reads and writes
 //!  03 f0 'l'                   Locality, the preferred one of leaders, if there is one
 //!  03 f0 'm' node id (8, BE)   MemberLifecycle, of a member that does not stay
 //!  03 f0 'n' node id (8, BE)   NodeRecord

@@ -1,7 +1,8 @@
 //! Keeps the credentials for `/metrics` in the directory, for scrapes after a restart without a majority.
 //!
 //! ```text
-//!   identity/monitors          the verifiers of the roles that may read metrics, renewed within a second of a change
+//!   identity/monitors          the verifiers of the roles that may read metrics, renewed within a second of a change;
+//!                              behind them the access rules, if there are any
 //!   identity/http-certificate  the certificate that the HTTP listener showed last, with its key
 //! ```
 //! A node that is down or cut off misses changes, and catches up as soon as it reads the catalog.
@@ -14,9 +15,12 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::start::storage::{NodeMetadataStore, storage_error};
 use crate::node::{Node, NodeInner};
 use bincode::{Decode, Encode};
+use quorate_exec::catalog::CatalogCache;
+use quorate_exec::hba::{HbaRules, group_names};
 use quorate_net::identity::ServerCertificate;
 use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Role};
 use quorate_storage::{DataDir, Feature, codec};
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -27,12 +31,20 @@ const CERTIFICATE_FILE: &str = "identity/http-certificate";
 const CATALOG_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A role that may read metrics with a password.
-#[derive(PartialEq, Eq, Encode, Decode)]
+#[derive(Encode, Decode)]
 pub(crate) struct SavedMonitor {
-    name: String,
+    pub(crate) name: String,
     pub(crate) verifier: String,
     /// See `VALID UNTIL`.
     pub(crate) valid_until: Option<i64>,
+}
+
+/// The access rules as they concern the monitors.
+#[derive(Encode, Decode)]
+pub(crate) struct SavedHbaRules {
+    pub(crate) text: String,
+    /// The groups of each monitor.
+    pub(crate) groups: BTreeMap<String, BTreeSet<String>>,
 }
 
 /// Saves the monitors whenever they change. It also runs without an HTTP listener, since a later start may have one.
@@ -44,8 +56,10 @@ pub(in crate::node) async fn run_monitor_saver(node: Weak<NodeInner>) {
             && inner.running.store.version().has(Feature::Outages)
         {
             // The catalog that sessions have read is saved first, since a read without a majority hangs for seconds.
-            saver.save_if_changed(&inner, gateway.catalog.latest());
-            saver.save_if_changed(&inner, gateway.current_catalog().await.ok());
+            saver.save_if_changed(&inner, &gateway.catalog);
+            if gateway.current_catalog().await.is_ok() {
+                saver.save_if_changed(&inner, &gateway.catalog);
+            }
         }
         release_node_and_sleep(inner, CATALOG_CHECK_INTERVAL).await;
     }
@@ -59,9 +73,9 @@ struct MonitorSaver {
 }
 
 impl MonitorSaver {
-    fn save_if_changed(&mut self, node: &NodeInner, view: Option<Arc<CatalogView>>) {
-        let Some(view) = view.filter(|view| self.saved_version < Some(view.version())) else { return };
-        match node.save_monitors(&monitors_of(&view)) {
+    fn save_if_changed(&mut self, node: &NodeInner, catalog: &CatalogCache) {
+        let Some(view) = catalog.latest().filter(|view| self.saved_version < Some(view.version())) else { return };
+        match node.save_monitors(&encode_monitors(&view, catalog.latest_hba_rules().as_deref())) {
             Ok(()) => *self = MonitorSaver { saved_version: Some(view.version()), has_warned: false },
             Err(_) if self.has_warned => {}
             Err(error) => {
@@ -70,6 +84,15 @@ impl MonitorSaver {
             }
         }
     }
+}
+
+/// The content of the file. Rules share it with the verifiers, so that no crash leaves those without them. A file without
+/// rules has the format that releases of cluster version 6 read.
+fn encode_monitors(view: &CatalogView, rules: Option<&HbaRules>) -> Vec<u8> {
+    let monitors = monitors_of(view);
+    let Some(rules) = rules else { return codec::encode(&monitors) };
+    let groups = monitors.iter().map(|monitor| (monitor.name.clone(), group_names(view, &monitor.name))).collect();
+    codec::encode(&(monitors, SavedHbaRules { text: rules.text().to_owned(), groups }))
 }
 
 fn monitors_of(view: &CatalogView) -> Vec<SavedMonitor> {
@@ -104,24 +127,27 @@ impl NodeInner {
         codec::decode(&content).ok()
     }
 
-    fn save_monitors(&self, monitors: &[SavedMonitor]) -> Result<()> {
-        if self.load_credentials::<Vec<SavedMonitor>>(MONITORS_FILE).unwrap_or_default() == *monitors {
+    fn save_monitors(&self, content: &[u8]) -> Result<()> {
+        let saved = self.with_directory(|directory| directory.load(MONITORS_FILE)).ok().flatten().flatten();
+        if saved.unwrap_or_else(|| codec::encode(&Vec::<SavedMonitor>::new())) == content {
             return Ok(());
         }
         let save = |directory: &DataDir| {
             // On a full disk the former verifiers must not stay valid.
             let remove = |_: &_| drop(std::fs::remove_file(directory.path().join(MONITORS_FILE)));
-            directory.write_small_file(MONITORS_FILE, &codec::encode(&monitors)).inspect_err(remove)
+            directory.write_small_file(MONITORS_FILE, content).inspect_err(remove)
         };
         self.with_directory(save).map(drop)
     }
 }
 
 impl Node {
-    /// The monitor of this name as of the node's last run.
-    pub(crate) fn saved_monitor(&self, name: &str) -> Option<SavedMonitor> {
-        let monitors: Vec<SavedMonitor> = self.inner.load_credentials(MONITORS_FILE)?;
-        monitors.into_iter().find(|monitor| monitor.name == name)
+    /// The monitors and the access rules as of the node's last run.
+    pub(crate) fn saved_monitors(&self) -> (Vec<SavedMonitor>, Option<SavedHbaRules>) {
+        match self.inner.load_credentials(MONITORS_FILE) {
+            Some((monitors, rules)) => (monitors, Some(rules)),
+            None => (self.inner.load_credentials(MONITORS_FILE).unwrap_or_default(), None),
+        }
     }
 
     pub(crate) fn saved_http_certificate(&self) -> Option<ServerCertificate> {

@@ -1,5 +1,6 @@
 //! The listener as programs see it. `tests/console/run.sh` tests the pages in a browser.
 
+mod hba;
 mod restart;
 
 use quorate::Node;

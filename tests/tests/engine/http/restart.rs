@@ -18,6 +18,7 @@ use tokio_rustls::TlsConnector;
 
 const ROLES: &str = "
     CREATE USER kept PASSWORD 'a' IN ROLE pg_monitor;
+    CREATE USER far PASSWORD 'a' IN ROLE pg_monitor;
     CREATE USER changed PASSWORD 'a' IN ROLE pg_monitor;
     CREATE USER dropped PASSWORD 'a' IN ROLE pg_monitor;
     CREATE USER revoked PASSWORD 'a' IN ROLE pg_monitor;
@@ -59,6 +60,19 @@ async fn until(mut holds: impl AsyncFnMut() -> bool) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: .ci/run runs it"]
 async fn saved_monitors_read_metrics_until_the_catalog_is_readable() {
+    check_saved_monitors(None, 200).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
+async fn saved_monitors_obey_the_saved_access_rules() {
+    let rules = "host all far all reject\nhostssl postgres +pg_monitor 127.0.0.1/32 scram-sha-256\n\
+                 host all changed all reject\nhost all all all scram-sha-256";
+    check_saved_monitors(Some(rules), 403).await;
+}
+
+/// Restarts one of three nodes alone, and scrapes it. The monitor `far` must get `status_of_far`.
+async fn check_saved_monitors(rules: Option<&str>, status_of_far: u16) {
     let root = tempfile::tempdir().unwrap();
     let builder = |name: &str| Node::builder(root.path().join(name));
     let first = builder("n1").start().await.unwrap();
@@ -74,6 +88,7 @@ async fn saved_monitors_read_metrics_until_the_catalog_is_readable() {
         |name| String::from_utf8_lossy(&std::fs::read(identity.join("monitors")).unwrap_or_default()).contains(name);
     second.db().batch(ROLES).await.unwrap();
     until(async || is_saved("expired")).await;
+    second.db().execute("SELECT quorate.set_hba_rules($1)", (rules,)).await.unwrap();
     second.db().batch(CHANGES).await.unwrap();
     until(async || !is_saved("dropped") && identity.join("http-certificate").exists()).await;
     for file in ["monitors", "http-certificate"] {
@@ -87,7 +102,7 @@ async fn saved_monitors_read_metrics_until_the_catalog_is_readable() {
     // Alone, it admits the monitors to the metrics, but not to the console.
     let first = builder("n1").start().await.unwrap();
     let listener = listen(&first).await;
-    let admitted = ["kept:a", "changed:b"].map(|login| (login, 200));
+    let admitted = [("kept:a", 200), ("changed:b", 200), ("far:a", status_of_far)];
     let refused = ["changed:a", "dropped:a", "revoked:a", "expired:a", "locked:a", "ordinary:a"].map(|it| (it, 401));
     let check = async |(login, expected)| assert_eq!(scrape(&listener, &identity, login).await, expected, "{login}");
     futures::future::join_all(admitted.into_iter().chain(refused).map(check)).await;

@@ -62,6 +62,22 @@ async fn an_upgrade_is_held_only_if_that_is_asked_for_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn access_rules_wait_for_the_end_of_the_hold() {
+    let directory = tempfile::tempdir().unwrap();
+    let node = found_at(6, directory.path(), &NodeOptions::directory(directory.path())).await;
+    for sql in [
+        "SELECT quorate.set_hba_rules('host all all all reject')",
+        "CREATE VIEW v AS TABLE pg_hba_file_rules",
+        "CREATE VIEW v AS SELECT quorate.hba_rules()",
+    ] {
+        let refusal = node.db().batch(sql).await.unwrap_err();
+        assert!(refusal.message().contains("cluster version 7"), "{sql}: {refusal}");
+    }
+    assert_eq!(node.db().query_one::<i64>("SELECT count(*) FROM pg_hba_file_rules", ()).await.unwrap(), 0);
+    stop(node).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_joins_with_a_hold_has_the_version_of_its_cluster() {
     for (version, held_at) in [(PREVIOUS, Some(PREVIOUS)), (NEWEST_VERSION, None)] {
         let directory = tempfile::tempdir().unwrap();

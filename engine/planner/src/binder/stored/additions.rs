@@ -58,6 +58,9 @@ impl Binder<'_> {
         if !version5::knows_system_table(oid) {
             self.note_needs_version_6();
         }
+        if version5::SYSTEM_TABLES_AFTER_VERSION6.contains(&oid) {
+            self.record_note(|notes| notes.addition = SyntaxVersion::OfVersion7);
+        }
     }
 
     /// The type that the name of a built-in one means. In a stored text, a user's type has a reference instead.

@@ -149,6 +149,11 @@ impl ActingRole {
             || self.rights_on(view, ObjectClass::Table, table).has(Rights::MAINTAIN)
     }
 
+    /// Whether it may read every table, as far as no policy applies.
+    pub fn can_read_all_data(&self) -> bool {
+        self.has_privileges_of(READ_ALL_DATA_ROLE)
+    }
+
     /// Whether it may see what other sessions do.
     pub fn can_see_other_sessions(&self) -> bool {
         self.has_privileges_of(READ_ALL_STATS_ROLE)
@@ -346,9 +351,10 @@ impl AclItem {
 
 /// System tables that PUBLIC may not read: passwords, and the activity of other sessions.
 fn is_restricted_table(table: &VirtualTable) -> bool {
-    const RESTRICTED_POSTGRES_TABLES: [&str; 8] = [
+    const RESTRICTED_POSTGRES_TABLES: [&str; 9] = [
         "pg_authid",
         "pg_file_settings",
+        "pg_hba_file_rules",
         "pg_ident_file_mappings",
         "pg_largeobject",
         "pg_replication_origin_status",

@@ -22,7 +22,10 @@ const FUNCTIONS_AFTER_VERSION5: &[&str] = &[
     "uuidv7",
 ];
 
-pub(crate) const FUNCTIONS_AFTER_VERSION6: &[&str] = &["uuid_extract_timestamp", "uuid_extract_version"];
+pub(crate) const FUNCTIONS_AFTER_VERSION6: &[&str] =
+    &["quorate.hba_rules", "quorate.set_hba_rules", "uuid_extract_timestamp", "uuid_extract_version"];
+/// The OID of `pg_hba_file_rules`.
+pub(crate) const SYSTEM_TABLES_AFTER_VERSION6: &[u32] = &[12_332];
 
 impl Descriptor {
     /// Removes the names of NOT NULL constraints and the mark of CLUSTER, which version 5 accepts without keeping them. Returns false if it has anything

@@ -85,6 +85,9 @@ pub(super) const TABLES: &[&str] = &[
      ftrelid:oid ftserver:oid ftoptions:text[]",
     "pg_group 12026 v \
      groname:name grosysid:oid grolist:oid[]",
+    "pg_hba_file_rules 12332 v \
+     line_number:int4 type:text database:text[] user_name:text[] address:text netmask:text auth_method:text \
+     options:text[] error:text",
     "pg_ident_file_mappings 12302 v \
      line_number:int4 map_name:text sys_name:text pg_username:text error:text",
     "pg_index 2610 r \

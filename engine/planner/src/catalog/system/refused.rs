@@ -8,10 +8,9 @@ const TRANSACTION_STATS_HINT: &str = "Read pg_stat_user_tables, which counts the
 const FEATURES_HINT: &str = "The page \"SQL\" of the manual lists what is supported.";
 
 /// Schema, name and hint.
-const UNSUPPORTED_RELATIONS: [(&str, &str, &str); 11] = [
+const UNSUPPORTED_RELATIONS: [(&str, &str, &str); 10] = [
     (PG_CATALOG, "pg_backend_memory_contexts", MEMORY_HINT),
     (PG_CATALOG, "pg_config", "Call version(); Quorate is one program, and has no directories of an installation."),
-    (PG_CATALOG, "pg_hba_file_rules", "There is no such file. Clients on other machines need a password and TLS."),
     (PG_CATALOG, "pg_shmem_allocations", MEMORY_HINT),
     (PG_CATALOG, "pg_stat_xact_all_tables", TRANSACTION_STATS_HINT),
     (PG_CATALOG, "pg_stat_xact_sys_tables", TRANSACTION_STATS_HINT),
