@@ -76,6 +76,23 @@ fn tokens_are_made_listed_and_revoked() {
 }
 
 #[test]
+fn only_the_start_that_founds_a_cluster_prints_a_token() {
+    let directory = tempfile::tempdir().unwrap();
+    let target = directory.path().to_str().unwrap();
+    let mut server = WatchedNode::start(directory.path(), None);
+    server.token();
+    assert_eq!(run(["sql", target, "-e", "select quorate.revoke_join_token(id) from quorate.join_tokens"]).code, 0);
+    assert_eq!(server.terminate(), 0);
+
+    let mut server = WatchedNode::start(directory.path(), None);
+    let advice = server.until("add a node");
+    assert_eq!(advice, format!("  to add a node, get a token: quorate cluster token create {target}\n"));
+    let valid = "select count(*) from quorate.join_tokens where state = 'valid'";
+    assert_eq!(run(["sql", target, "--format", "raw", "-e", valid]).out, "0\n");
+    assert_eq!(server.terminate(), 0);
+}
+
+#[test]
 fn a_taken_port_is_told_before_anything_is_written() {
     let directory = tempfile::tempdir().unwrap();
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();

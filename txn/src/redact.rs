@@ -1,4 +1,4 @@
-//! The text of a statement as other sessions see it: shortened, and cut off before a password.
+//! The text of a statement as other sessions see it: shortened, and cut off before a password or a join token.
 //!
 //! The text may have syntax errors, or be a string inside another statement, so the rules look at words and not at
 //! grammar.
@@ -13,7 +13,8 @@ pub fn shown_statement(text: &str) -> String {
 }
 
 /// A statement on a role, a backup store or a subscription ends at its first string, password or URL. In any other, `password`
-/// and `connection` may name a column, and count only before a literal; a URL counts if it has a password.
+/// and `connection` may name a column, and count only before a literal; a URL counts if it has a password. Any
+/// statement ends at a join token.
 fn without_password(text: &str) -> &str {
     let lower = text.to_ascii_lowercase();
     let (mut previous, mut takes_secret, mut at) = ("", lower.trim_start().starts_with("set password"), 0);
@@ -26,7 +27,7 @@ fn without_password(text: &str) -> &str {
             true => is_password_keyword(word) || rest.starts_with(['\'', '$']) || rest.starts_with("://"),
             false => precedes_secret(word) && begins_literal(rest) || has_url_password(rest),
         };
-        if ends_here {
+        if ends_here || begins_join_token(word, rest) {
             return &text[..end];
         }
         if !word.is_empty() {
@@ -45,6 +46,11 @@ fn begins_definition(verb: &str, noun: &str) -> bool {
 
 fn precedes_secret(word: &str) -> bool {
     word.ends_with("password") || is_similar_word(word, "password") || is_similar_word(word, "connection")
+}
+
+/// Whether `word` and the `rest` of the text begin a join token, which is enough to read all data.
+fn begins_join_token(word: &str, rest: &str) -> bool {
+    word.ends_with("qj1") && rest.starts_with('-')
 }
 
 /// Whether `text` follows the scheme of a URL of the form `scheme://user:password@host`.
@@ -98,6 +104,7 @@ mod tests {
             "SELECT password FROM t WHERE password = 'x' AND password IS NOT NULL|",
             "CREATE TABLE \u{e4} (role text DEFAULT 'a', password text)|",
             "ALTER ROLE ann NOLOGIN|",
+            "INSERT INTO deployment VALUES ('quorate start --join qj1|-10.0.0.1:7433-0k7zykhaj5')",
         ] {
             // The bar marks the end of the part that is shown.
             assert_eq!(without_password(&text.replace('|', "")), text.split('|').next().unwrap());

@@ -6,6 +6,7 @@
 //!   SIGTERM, SIGINT ─► refuse new sessions ─► let transactions finish ─► hand leaderships over ─► exit 0
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
+//! The output of a start is usually logged, and a join token reads all data. So only the start that founds a cluster prints one.
 //! With `--members`, an empty node first waits for its cluster.
 //! A member waits for its own name and does without the secret, because the unit starts no node again after exit 2.
 //! A node that has lost data stops and starts again within the process, until it has rejoined its cluster.
@@ -117,8 +118,9 @@ impl StartArgs {
         options.peers = self.resolve_peers()?;
         if let Some(text) = &self.join {
             let token: JoinToken = text.trim().parse().map_err(|error| {
-                Failure::new(ExitStatus::Usage, format!("the join token cannot be used: {error}"))
-                    .with_hint("Copy the whole line that `quorate start` or `quorate cluster token create` prints.")
+                Failure::new(ExitStatus::Usage, format!("the join token cannot be used: {error}")).with_hint(
+                    "Copy the whole line that the first `quorate start` or `quorate cluster token create` prints.",
+                )
             })?;
             options = options.joining(token);
         }
@@ -359,7 +361,7 @@ async fn announce_and_print_banner(
 ) -> Result<(), Failure> {
     let introduced = async {
         loop {
-            match startup_banner(args, node, listener, http).await {
+            match startup_banner(context, args, node, listener, http).await {
                 Err(error) if is_waiting_for_quorum(&error) => tracing::debug!(%error, "not introduced yet"),
                 done => return done,
             }
@@ -398,6 +400,7 @@ fn is_waiting_for_quorum(error: &Error) -> bool {
 
 /// The start-up message, and separately its line with the password that `root` was given.
 async fn startup_banner(
+    context: &CommandContext,
     args: &StartArgs,
     node: &Node,
     listener: &Listener,
@@ -424,20 +427,29 @@ async fn startup_banner(
         text.push_str(&format!("  nodes    {address} (QUIC, mutual TLS)\n"));
     }
     text.push_str(&format!("  data     {dir}; a commit is on the disks of a majority before it is acknowledged\n"));
-    if args.members.is_empty() && !node.has_valid_token().await? {
-        let token = node.create_join_token().await?;
-        let place = match args.advertise {
-            Some(_) => " --advertise HOST".to_owned(),
-            // The new node will run on this machine, where the ports of this one are taken.
-            None => {
-                let next = |own: SocketAddr| SocketAddr::new(own.ip(), own.port().saturating_add(10));
-                let nodes = node.node_address().map(|own| format!(" --node-addr {}", next(own)));
-                format!(" --sql-addr {}{}", next(listener.local_addr()), nodes.unwrap_or_default())
-            }
-        };
-        text.push_str(&format!("  add a node (valid 1 h, one use):\n    quorate start DIR{place} --join {token}\n"));
+    if args.members.is_empty() {
+        if node.is_new_cluster() && !context.global.quiet {
+            text.push_str(&first_join_command(args, node, listener).await?);
+        } else {
+            text.push_str(&format!("  to add a node, get a token: quorate cluster token create {dir}\n"));
+        }
     }
     Ok((text, password))
+}
+
+/// Makes a join token, and returns the lines of the banner that show its use.
+async fn first_join_command(args: &StartArgs, node: &Node, listener: &Listener) -> Result<String, Error> {
+    let token = node.create_join_token().await?;
+    let place = match args.advertise {
+        Some(_) => " --advertise HOST".to_owned(),
+        // The new node will run on this machine, where the ports of this one are taken.
+        None => {
+            let next = |own: SocketAddr| SocketAddr::new(own.ip(), own.port().saturating_add(10));
+            let nodes = node.node_address().map(|own| format!(" --node-addr {}", next(own)));
+            format!(" --sql-addr {}{}", next(listener.local_addr()), nodes.unwrap_or_default())
+        }
+    };
+    Ok(format!("  add a node (valid 1 h, one use):\n    quorate start DIR{place} --join {token}\n"))
 }
 
 fn banner_headline(args: &StartArgs, node: &Node) -> String {
