@@ -1,6 +1,9 @@
 //! Keys in readable form, `/table/index/value/...`, and the rule for which role sees their values.
 //!
-//! Invariant: the values in a key are row data, so a role that is subject to a policy never sees them.
+//! Samples of commits and traces of slow statements keep their keys as text, which does not identify a table, and which
+//! may come from a node of an earlier release. Their values are hidden when they are read, unless the role may read all data.
+//!
+//! Invariant: the values in a key are row data, so a role sees them only if it may read all rows of their table.
 
 use crate::catalog::{index_span, table_of_key};
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
@@ -21,8 +24,7 @@ pub struct KeyRedactor<'a> {
 }
 
 impl<'a> KeyRedactor<'a> {
-    /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy applies to
-    /// it.
+    /// Whether the role may see the values in a key: it may read the table, and no policy applies to it.
     pub fn may_see_values(self, key: &[u8]) -> bool {
         let KeyRedactor { actor, rights, .. } = self;
         if actor.superuser || !is_user_key(key) {
@@ -33,7 +35,7 @@ impl<'a> KeyRedactor<'a> {
             actor.rights_on(rights, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
                 && actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT)
         };
-        (actor.can_see_other_sessions() || with_ancestors(rights, table).any(reads))
+        with_ancestors(rights, table).any(reads)
             && !with_ancestors(rights, table).any(|table| rights.hides_rows(actor, table))
     }
 
@@ -41,6 +43,50 @@ impl<'a> KeyRedactor<'a> {
     pub fn key_text(self, key: &[u8]) -> String {
         text_of(self.catalog, key, self.may_see_values(key))
     }
+
+    /// A text of [`recorded_key_text`] as the role may see it.
+    pub(crate) fn redact_recorded_key(self, text: String) -> String {
+        if self.actor.can_read_all_data() { text } else { hide_values(&text) }
+    }
+
+    /// The trace of a commit, whose keys are texts of [`recorded_key_text`], as the role may see it.
+    pub(crate) fn redact_recorded_trace(self, trace: String) -> String {
+        if self.actor.can_read_all_data() {
+            return trace;
+        }
+        // A line that is no step continues a value with a line break.
+        let mut lines = trace.split('\n');
+        let heading = lines.next().map(str::to_owned);
+        let steps = lines.filter(|line| is_trace_step(line)).map(hide_values_in_step);
+        Vec::from_iter(heading.into_iter().chain(steps)).join("\n")
+    }
+}
+
+/// Replaces all that follows the table and the index in the text of a key. A slash in their names only hides more.
+fn hide_values(text: &str) -> String {
+    match text.match_indices('/').nth(2) {
+        Some((end, _)) => format!("{}/<hidden>", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Whether a line begins like `  +0.213 ms prepare: PREPARED r12 /account/pkey/1 (1.330 ms)`.
+fn is_trace_step(line: &str) -> bool {
+    let start = line.strip_prefix("  +").and_then(|rest| rest.split_once(" ms "));
+    start.is_some_and(|(time, _)| is_milliseconds(time))
+}
+
+/// Hides the values in a step of a trace, and keeps the duration that follows them.
+fn hide_values_in_step(line: &str) -> String {
+    let ending = line.strip_suffix(" ms)").and_then(|rest| rest.rsplit_once(" ("));
+    match ending.filter(|(_, time)| is_milliseconds(time)) {
+        Some((step, time)) => format!("{} ({time} ms)", hide_values(step)),
+        None => hide_values(line),
+    }
+}
+
+fn is_milliseconds(text: &str) -> bool {
+    text.contains('.') && text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
 }
 
 /// `/table/index/values` of a key, for a reader of its row.
@@ -48,7 +94,7 @@ pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
     text_of(view, key, true)
 }
 
-/// The text of a key that is kept for any monitor to read later: without its values if the table has row security.
+/// The text of a key that is kept for monitors to read later: without its values if the table has row security.
 pub fn recorded_key_text(view: &CatalogView, key: &[u8]) -> String {
     let is_open = |table: &Arc<Table>| !with_ancestors(view, table).any(|table| table.security.enabled);
     text_of(view, key, !is_user_key(key) || table_of_key(view, key).is_some_and(is_open))

@@ -4,12 +4,11 @@ use super::PageKind;
 use super::chart::Unit;
 use super::parts::{card, format_age, link, tabs};
 use super::query::{NamedRow, PageBuilder};
-use crate::sql::types::Value;
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 
-const HEAT_SQL: &str = "SELECT time, relid, table_name, start_key, reads, writes, start_bytes, end_bytes
+const HEAT_SQL: &str = "SELECT time, relid, table_name, start_key, reads, writes, start_rank, end_rank
 FROM quorate.heat
 WHERE time > now() - interval '15 minutes'";
 /// The number of tables drawn, the busiest first.
@@ -87,22 +86,17 @@ fn request_count(bucket: NamedRow<'_>, of: &str) -> f64 {
     }
 }
 
-fn bytes<'a>(bucket: NamedRow<'a>, column: &str) -> &'a [u8] {
-    if let Value::Bytea(bytes) = bucket.value(column) { bytes } else { &[] }
-}
-
 impl HeatMap {
     /// `buckets` are those of one table, and at least one.
     fn of(buckets: &[NamedRow<'_>], of: &str, columns: TimeColumns) -> HeatMap {
-        let firsts: BTreeMap<&[u8], NamedRow<'_>> =
-            buckets.iter().map(|row| (bytes(*row, "start_bytes"), *row)).collect();
-        let bands: Vec<(&[u8], NamedRow<'_>)> =
+        let firsts: BTreeMap<i64, NamedRow<'_>> = buckets.iter().map(|row| (row.int("start_rank"), *row)).collect();
+        let bands: Vec<(i64, NamedRow<'_>)> =
             firsts.iter().step_by(firsts.len().div_ceil(MAX_HEAT_MAP_SIZE.1)).map(|(key, row)| (*key, *row)).collect();
-        let band = |key: &[u8]| bands.partition_point(|(first, _)| *first <= key).saturating_sub(1);
-        let (mut cells, mut singles, mut total) = (BTreeMap::new(), BTreeMap::<&[u8], f64>::new(), 0.0);
+        let band = |key: i64| bands.partition_point(|(first, _)| *first <= key).saturating_sub(1);
+        let (mut cells, mut singles, mut total) = (BTreeMap::new(), BTreeMap::<i64, f64>::new(), 0.0);
         for bucket in buckets {
-            let (first, last, requests) =
-                (bytes(*bucket, "start_bytes"), bytes(*bucket, "end_bytes"), request_count(*bucket, of));
+            let (first, last) = (bucket.int("start_rank"), bucket.int("end_rank"));
+            let requests = request_count(*bucket, of);
             let back = ((columns.now - bucket.time("time").unwrap_or(0)).max(0) / columns.width) as usize;
             let (rows, column) = (band(first)..=band(last), columns.count.saturating_sub(back + 1));
             let share = requests / rows.clone().count() as f64;
@@ -117,7 +111,7 @@ impl HeatMap {
             relid: buckets[0].text("relid"),
             name: buckets[0].text("table_name"),
             total,
-            hottest: hottest.map(|(key, requests)| (firsts[key].text("start_key"), requests)),
+            hottest: hottest.map(|(key, requests)| (firsts[&key].text("start_key"), requests)),
             keys: bands.iter().map(|(_, row)| row.text("start_key")).collect(),
             cells,
         }

@@ -113,6 +113,7 @@ async fn keys_and_statements_are_shown_only_to_roles_that_may_see_them() {
     let node = super::node().await;
     let (mut root, mut holder) = (connect_as(&node, "root").await, connect_as(&node, "root").await);
     let setup = "create user reader in role pg_read_all_data; create user watcher in role pg_monitor; create user guest;
+        create user auditor in role pg_monitor, pg_read_all_data;
         grant select on quorate.locks, quorate.ranges to guest;
         create table open (k text primary key); create table kept (k text primary key) partition by list (k);
         create table kept_rest partition of kept default; alter table kept enable row level security;
@@ -128,7 +129,8 @@ async fn keys_and_statements_are_shown_only_to_roles_that_may_see_them() {
     let (statement, hidden) = ("select * from open, kept for update", "<insufficient privilege>");
     for (role, kept, open, statement) in [
         ("root", "secret", "plain", statement),
-        ("watcher", "<hidden>", "plain", statement),
+        ("watcher", "<hidden>", "<hidden>", statement),
+        ("auditor", "<hidden>", "plain", statement),
         ("reader", "<hidden>", "plain", hidden),
         ("guest", "<hidden>", "<hidden>", hidden),
     ] {
@@ -155,5 +157,58 @@ async fn keys_and_statements_are_shown_only_to_roles_that_may_see_them() {
     assert!(answer(&mut holder, "alter role guest password = 'secret'").await.contains("42601"));
     let last = format!("select query from pg_stat_activity where pid = {}", holder.process_id());
     assert_eq!(rows(&mut root, &last).await, "alter role guest password");
+    run_all(&mut holder, &["select 'qj1-10.0.0.1:7433-0k7zykhaj5'"]).await;
+    assert_eq!(rows(&mut root, &last).await, "select 'qj1");
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn recorded_keys_show_their_values_only_to_readers_of_all_data() {
+    let node = super::node().await;
+    let mut root = connect_as(&node, "root").await;
+    let setup = "create user watcher in role pg_monitor; create user auditor in role pg_monitor, pg_read_all_data;
+        create table login (token text primary key)";
+    run_all(&mut root, &[setup, "set log_min_duration_statement = 0"]).await;
+    // Only some commits are sampled.
+    let sampled = "select count(*) > 0 from quorate.commit_steps where key like '/login/%'";
+    for number in 0.. {
+        run_all(&mut root, &[&format!("insert into login values (E'secret/{number} (secret ms)\\n  +secret')")]).await;
+        if rows(&mut root, sampled).await == "t" {
+            break;
+        }
+    }
+
+    let keys = "select key from quorate.commit_steps where key like '/login/%' limit 1";
+    let traces = "select trace from quorate.slow_statements where query like 'insert%' limit 1";
+    let mut auditor = connect_as(&node, "auditor").await;
+    for sql in [keys, traces] {
+        assert!(rows(&mut auditor, sql).await.contains("/login/login_pkey/secret/"), "{sql}");
+    }
+    let mut watcher = connect_as(&node, "watcher").await;
+    assert_eq!(rows(&mut watcher, keys).await, "/login/login_pkey/<hidden>");
+    let trace = rows(&mut watcher, traces).await;
+    assert!(trace.contains("/login/login_pkey/<hidden>") && trace.contains("committed at"), "{trace}");
+    assert!(!trace.contains("secret"), "{trace}");
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
+async fn the_heat_map_gives_a_monitor_the_order_of_keys_without_their_values() {
+    let node = super::node().await;
+    let mut root = connect_as(&node, "root").await;
+    let setup = "create user watcher in role pg_monitor; create table login (token text primary key);
+        insert into login values ('secret a'), ('secret b')";
+    run_all(&mut root, &[setup]).await;
+    let sampled = "select count(distinct start_key) from quorate.heat where table_name = 'login'";
+    while rows(&mut root, sampled).await != "2" {
+        for token in ["a", "b"] {
+            run_all(&mut root, &[format!("select from login where token = 'secret {token}'").as_str(); 100]).await;
+        }
+    }
+
+    let sql = "select string_agg(distinct start_key, ', '), count(start_bytes), max(end_rank) - min(start_rank)
+        from quorate.heat where table_name = 'login'";
+    assert_eq!(rows(&mut connect_as(&node, "watcher").await, sql).await, "/login/login_pkey/<hidden> | 0 | 1");
     node.shutdown().await.unwrap();
 }

@@ -9,7 +9,11 @@ use crate::monitor::{
 };
 use crate::system::{SystemRows, oid};
 use quorate_types::{Array, Type, Value};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+/// The position of each key among all keys of the heat map, from 1.
+type KeyRanks<'k> = BTreeMap<&'k [u8], u64>;
 
 pub fn add_event_row(rows: &mut SystemRows<'_>, node: Value, event: MonitorEvent) {
     rows.push([
@@ -68,6 +72,8 @@ pub fn add_slow_statement_row(rows: &mut SystemRows<'_>, node: Value, slow: Slow
     let (env, is_monitor) = (rows.env, rows.env.facts.actor.can_see_other_sessions());
     let is_shown =
         is_monitor || env.facts.rights.role_named(&slow.user).is_some_and(|role| may_see_role_activity(env, role.id.0));
+    let trace =
+        if is_monitor { trace.map(|trace| env.facts.key_redactor().redact_recorded_trace(trace)) } else { None };
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(slow.time)),
@@ -82,7 +88,7 @@ pub fn add_slow_statement_row(rows: &mut SystemRows<'_>, node: Value, slow: Slow
         ("queryid", is_shown.then_some(slow.query_id).into()),
         ("query", if is_shown { slow.query.into() } else { INSUFFICIENT_PRIVILEGE_TEXT.into() }),
         ("commit_id", commit_id.map(number_value).into()),
-        ("trace", trace.filter(|_| is_monitor).into()),
+        ("trace", trace.into()),
     ]);
 }
 
@@ -101,32 +107,45 @@ pub fn commit(rows: &mut SystemRows<'_>, node: Value, commit: CommitSample) {
 }
 
 pub fn add_commit_step_rows(rows: &mut SystemRows<'_>, _node: Value, commit: CommitSample) {
-    let is_monitor = rows.env.facts.actor.can_see_other_sessions();
+    let viewer = rows.env.facts.key_redactor();
+    let is_monitor = viewer.actor.can_see_other_sessions();
     for step in commit.steps {
         let (range, key) = step.place.unzip();
+        let key = if is_monitor { key.map(|key| viewer.redact_recorded_key(key)) } else { None };
         rows.push([
             ("commit_id", number_value(commit.commit_id)),
             ("at_ms", milliseconds(step.at)),
             ("took_ms", milliseconds(step.took)),
             ("event", step.event.into()),
             ("range_id", range.map(number_value).into()),
-            ("key", key.filter(|_| is_monitor).into()),
+            ("key", key.into()),
         ]);
     }
 }
 
 /// A bucket counts for the range that holds its first key now. The `ranges` are in the order of their keys.
 pub fn fill_heat_map(rows: &mut SystemRows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec<RangeStatus>)) {
-    for (node, bucket) in buckets {
+    // Ranks give the order of keys to a role that may not see their bytes.
+    let keys = BTreeSet::from_iter(buckets.iter().flat_map(|(_, bucket)| [&bucket.first[..], &bucket.last[..]]));
+    let ranks: KeyRanks<'_> = keys.into_iter().zip(1..).collect();
+    for (node, bucket) in &buckets {
         let range = ranges.get(ranges.partition_point(|range| range.span.end <= bucket.first));
         let range = range.filter(|range| range.id != 0 && range.span.contains(&bucket.first));
-        add_heat_bucket_row(rows, number_value(node), range.map(|range| number_value(range.id)).into(), &bucket);
+        let range = range.map(|range| number_value(range.id)).into();
+        add_heat_bucket_row(rows, number_value(*node), range, bucket, &ranks);
     }
 }
 
-fn add_heat_bucket_row(rows: &mut SystemRows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
+fn add_heat_bucket_row(
+    rows: &mut SystemRows<'_>,
+    node: Value,
+    range: Value,
+    bucket: &HeatBucket,
+    ranks: &KeyRanks<'_>,
+) {
     let (view, viewer) = (&rows.env.facts.catalog, rows.env.facts.key_redactor());
     let bytes = |key: &[u8]| viewer.may_see_values(key).then(|| Value::bytea(key)).into();
+    let rank = |key: &[u8]| ranks.get(key).copied().map(number_value).into();
     let Some(table) = crate::catalog::table_of_key(view, &bucket.first) else { return };
     rows.push([
         ("node_id", node),
@@ -140,6 +159,8 @@ fn add_heat_bucket_row(rows: &mut SystemRows<'_>, node: Value, range: Value, buc
         ("start_bytes", bytes(&bucket.first)),
         ("end_bytes", bytes(&bucket.last)),
         ("range_id", range),
+        ("start_rank", rank(&bucket.first)),
+        ("end_rank", rank(&bucket.last)),
     ]);
 }
 

@@ -5,7 +5,7 @@ pub(super) const TABLES: &[&str] = &[
      rows:int8 retries:int8 lock_wait_ms:float8 sqlstate:text queryid:int8 query:text commit_id:int8 trace:text",
     "events 12901 v node_id:int8 time:timestamptz kind:text message:text",
     "heat 12902 v node_id:int8 time:timestamptz relid:oid table_name:text start_key:text end_key:text reads:int8 \
-     writes:int8 start_bytes:bytea end_bytes:bytea range_id:int8",
+     writes:int8 start_bytes:bytea end_bytes:bytea range_id:int8 start_rank:int8 end_rank:int8",
     "metrics 12903 v node_id:int8 time:timestamptz statements:float8 errors:float8 retries:float8 commits:float8 \
      p50_ms:float8 p99_ms:float8 sessions:float8 cpu_cores:float8 memory_bytes:float8 store_bytes:float8 \
      disk_free_bytes:float8 fsync_p99_ms:float8 leaders:float8 elections:float8 replica_lag:float8 \
