@@ -81,11 +81,14 @@ fn xid_age(xid: u32, now: u64) -> i32 {
 
 async fn lock(context: &mut Context<'_>, claim: &NamedLockRequest, wait: LockWait) -> Result<Value> {
     require_named_locks(context.client, "advisory locks")?;
-    let keeper = &context.env.facts.state.keeper;
-    if keeper.locked_name_count() >= MAX_ADVISORY_LOCKS && !keeper.has_claim_on(&claim.name) {
+    let state = &context.env.facts.state;
+    let is_new = !state.keeper.has_claim_on(&claim.name);
+    let count = state.keeper.locked_name_count() + usize::from(is_new);
+    if is_new && count > MAX_ADVISORY_LOCKS {
         let message = format!("a session can hold at most {MAX_ADVISORY_LOCKS} advisory locks");
         return Err(Error::new(SqlState::OUT_OF_MEMORY, message).with_hint("Release some, or lock rows instead."));
     }
+    state.charge_locks(count)?;
     let granted = context.txn.acquire_named_lock(claim, wait).await?;
     context.env.effects.get_mut().has_locked |= granted;
     context.env.effects.get_mut().nested.is_behind |= granted;

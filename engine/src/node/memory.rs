@@ -6,6 +6,7 @@
 use super::start::machine;
 use super::{Node, NodeInner, NodeOptions};
 use crate::error::{Error, Result, SqlState};
+use quorate_exec::REPLICA_OVERHEAD_BYTES;
 use quorate_exec::monitor::MemoryComponent;
 
 const MIB: u64 = 1 << 20;
@@ -14,8 +15,6 @@ const RESERVED_BYTES: u64 = 64 * MIB;
 /// The memory that the cache leaves of its share to the allocator's free blocks. They are about half as much as the
 /// blocks in use, which a small budget has no other room for.
 const ALLOCATOR_SLACK_BYTES: u64 = 24 * MIB;
-/// The memory of a replica without its caches: its Raft group, its descriptor and its entries in the store's tables.
-const REPLICA_OVERHEAD_BYTES: u64 = 16 << 10;
 
 /// The memory that a node may use, in bytes, and the shares that can be chosen; see [`Node::start_within`].
 ///
@@ -122,6 +121,12 @@ impl MemoryBudget {
         (distributable_bytes(self.total) / 32).min(64 * MIB)
     }
 
+    /// The limit of the catalog for roles other than superusers, and that of the values in the statistics of tables. Few nodes come
+    /// near either, so they are not shared out.
+    pub(super) fn catalog_bytes(&self) -> u64 {
+        self.total / 8
+    }
+
     /// The bytes of values in the sample of a table. With its rows and its summary it takes twice as much, for seconds. The cached
     /// centroids of vector indexes have the same limit, and so has the sample that such an index is trained on.
     pub(super) fn table_sample_bytes(&self) -> u64 {
@@ -139,7 +144,7 @@ impl NodeInner {
         let (budget, running, engine) = (&self.budget, &self.running, self.engine.memory());
         let gateway = self.gateway.get().and_then(std::sync::Weak::upgrade);
         let (plans, queries) = gateway.map_or((0, 0), |gateway| (gateway.plans.bytes(), gateway.memory.used()));
-        let replicas = running.store.all_views().len() as u64 * REPLICA_OVERHEAD_BYTES;
+        let replicas = (running.store.all_views().len() * REPLICA_OVERHEAD_BYTES) as u64;
         let part = |name: &str, bytes, share| MemoryComponent { name: name.to_owned(), bytes, share };
         let on_disk = |share| running.client.scratch().map(|_| share);
         let mut parts = vec![

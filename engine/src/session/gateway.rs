@@ -8,7 +8,7 @@ pub use quorate_exec::cluster::{ClusterInfo, NodeStatus, RangeStatus};
 use quorate_exec::monitor::Monitor;
 use quorate_exec::notify::NotificationHub;
 use quorate_exec::statistics::StatisticsCache;
-use quorate_exec::{Broadcast, QueryMemory, SequenceCache, VectorIndexes, wall_to_pg};
+use quorate_exec::{Broadcast, QueryMemory, SequenceCache, SessionMemory, VectorIndexes, wall_to_pg};
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::CatalogView;
 use quorate_txn::{BroadcastListener, TxnOptions};
@@ -32,6 +32,10 @@ pub struct Gateway {
     pub(crate) monitor: Arc<Monitor>,
     /// Memory for the rows that statements hold.
     pub(crate) memory: Arc<QueryMemory>,
+    /// The account in `memory` of the statements and notifications that several sessions keep together.
+    pub(super) shared_memory: Arc<SessionMemory>,
+    /// The transactions that the sessions have prepared. The lock is held for one update, inside no other.
+    pub(super) prepared_usage: parking_lot::Mutex<super::transaction::prepared_limits::PreparedUsage>,
     /// The temporary schemas that the sessions hold.
     pub(crate) temporaries: Arc<super::temporary::TemporarySchemas>,
     /// The runner of durable jobs, and the relays to clients that keep a backup store.
@@ -95,7 +99,9 @@ impl Gateway {
         let statistics = Arc::<StatisticsCache>::default();
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
-        let hub = NotificationHub::new(client.clone(), runtime.clone(), cluster.node_id());
+        let memory = Arc::<QueryMemory>::default();
+        let shared_memory = memory.new_session_account();
+        let hub = NotificationHub::new(client.clone(), runtime.clone(), cluster.node_id(), shared_memory.clone());
         let words = BroadcastHandler {
             hub: Arc::downgrade(&hub),
             statistics: statistics.clone(),
@@ -116,7 +122,9 @@ impl Gateway {
             catalog: CatalogCache::new(),
             runtime,
             cluster,
-            memory: Arc::default(),
+            memory,
+            shared_memory,
+            prepared_usage: Default::default(),
             statistics,
             plans: PlanCache::default(),
             temporaries: Arc::default(),

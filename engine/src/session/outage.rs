@@ -93,7 +93,7 @@ impl Session {
     #[crate::boxed]
     async fn release_unneeded_locks_slow_path(&self) {
         let release = pin!(async {
-            self.state.keeper.release_unneeded_locks().await;
+            self.state.release_unneeded_locks().await;
             Ok::<(), Error>(())
         });
         if let Err(reason) = self.outage_watch().run(release).await {

@@ -3,9 +3,13 @@
 //! The schema names its node, and the node knows the schemas that its sessions hold. One that is not held has lost its
 //! session, by an orderly end or by a crash alike, and the node drops it (`node/upkeep/temporary.rs`).
 //!
+//! DDL charges the session for the objects in the schema (`ddl/limits.rs` of exec). The end of each transaction computes that charge
+//! again from the catalog, which accounts for all that was rolled back.
+//!
 //! Invariant: a schema is held before the transaction that makes it commits.
 
 use super::statement::execution::ExecuteMode;
+use super::transaction::commit_trace::LastCommit;
 use super::{Gateway, Session, StartupParams};
 use crate::error::Error;
 use parking_lot::Mutex;
@@ -60,6 +64,18 @@ impl Session {
         all.held.lock().insert(schema);
         self.temporary = Some(TemporarySchemaGuard { schema, all, used_in: self.serial });
         self.path = Arc::new(SearchPath { temporary: Some(schema), ..self.path.as_ref().clone() });
+    }
+
+    /// Sets the charge for temporary objects to those that are committed.
+    pub(super) fn settle_temporary_memory(&self) {
+        let Some(temporary) = &self.temporary else { return };
+        let Some(newest) = self.gateway.catalog.latest() else { return };
+        // The node reads the changes of a commit only when its next transaction begins.
+        let is_unread = |last: &&LastCommit| last.committed.commit_id.is_some_and(|id| id.0 > newest.version());
+        let view = self.last_commit.as_ref().filter(is_unread).map_or(&newest, |last| &last.view);
+        if let Err(error) = self.state.temporary_memory.lock().resize(view.temporary_schema_bytes(temporary.schema)) {
+            tracing::debug!(%error, "temporary objects whose DROP was rolled back are charged later");
+        }
     }
 
     /// Notes whether a plan uses a temporary relation.

@@ -12,13 +12,16 @@
 //! of the limit is left to those that cannot spill.
 //!
 //! `hold.rs` charges single values that outlast an expression. `gauge.rs` measures one operator for EXPLAIN ANALYZE.
+//! `transit.rs` charges the input and output of clients, which has no free step and can wait for memory.
 //!
 //! Invariant: an operator whose state grows with its input has a reservation for it.
 
 mod gauge;
 pub(super) mod hold;
+mod transit;
 
 pub use gauge::OperatorGauges;
+pub use transit::{TransitCharge, TransitSize};
 
 use crate::Row;
 use hold::HeldValues;
@@ -30,6 +33,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
+use transit::{TransitQueues, TransitTotals};
 
 /// One MiB, the unit of the node's account.
 const ACCOUNTING_UNIT_BYTES: usize = 1 << 20;
@@ -49,13 +53,25 @@ pub struct QueryMemory {
     area: Mutex<Arc<SpillArea>>,
     /// Whether the area is on a disk: otherwise operators spill only where `operator_memory` asks for it.
     has_disk: AtomicBool,
+    /// Bytes up to which roles other than superusers may fill the catalog (`ddl/limits.rs`).
+    catalog_limit: AtomicUsize,
+    transit: TransitTotals,
+    queues: TransitQueues,
 }
 
 impl Default for QueryMemory {
     /// An account without a limit.
     fn default() -> QueryMemory {
         let area = Mutex::new(Arc::new(SpillArea::new(None, u64::MAX)));
-        QueryMemory { used: AtomicUsize::new(0), limit: AtomicUsize::new(usize::MAX), area, has_disk: false.into() }
+        QueryMemory {
+            used: AtomicUsize::new(0),
+            limit: AtomicUsize::new(usize::MAX),
+            area,
+            has_disk: false.into(),
+            catalog_limit: AtomicUsize::new(usize::MAX),
+            transit: TransitTotals::default(),
+            queues: TransitQueues::default(),
+        }
     }
 }
 
@@ -65,9 +81,22 @@ impl QueryMemory {
         self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / ACCOUNTING_UNIT_BYTES, Relaxed);
     }
 
+    /// Sets the limit of the catalog, in bytes.
+    pub fn set_catalog_limit(&self, bytes: u64) {
+        self.catalog_limit.store(usize::try_from(bytes).unwrap_or(usize::MAX), Relaxed);
+    }
+
     /// The bytes that count against the limit now.
     pub fn used(&self) -> u64 {
-        self.used.load(Relaxed).saturating_mul(ACCOUNTING_UNIT_BYTES) as u64
+        self.used.load(Relaxed).saturating_mul(ACCOUNTING_UNIT_BYTES).saturating_add(self.transit.bytes()) as u64
+    }
+
+    /// The error for a session that needs `own` steps while others hold `others`.
+    fn out_of_memory_error(&self, purpose: &str, own: usize, others: usize) -> Error {
+        let limit = self.limit.load(Relaxed);
+        Error::new(SqlState::OUT_OF_MEMORY, format!("out of memory for {purpose}")).with_detail(format!(
+            "The statements of this node may hold {limit} MiB. This session needs at least {own} MiB, and others hold {others} MiB."
+        ))
     }
 
     /// Sets the area for spilled rows.
@@ -86,6 +115,11 @@ impl QueryMemory {
         self.limit.load(Relaxed).max(1).saturating_mul(ACCOUNTING_UNIT_BYTES) / 4
     }
 
+    /// Whether the node has only its last quarter left, and so many bytes would make a difference.
+    fn is_worth_releasing(&self, bytes: usize) -> bool {
+        bytes > self.operator_budget() / 16 && self.used() as usize / 3 >= self.operator_budget()
+    }
+
     /// The account of a new session.
     pub fn new_session_account(self: &Arc<Self>) -> Arc<SessionMemory> {
         Arc::new(SessionMemory {
@@ -93,6 +127,7 @@ impl QueryMemory {
             bytes: AtomicUsize::new(0),
             spilled: AtomicUsize::new(0),
             held: HeldValues::default(),
+            transit: TransitTotals::default(),
         })
     }
 }
@@ -105,6 +140,7 @@ pub struct SessionMemory {
     /// Bytes of its spilled rows.
     pub(crate) spilled: AtomicUsize,
     pub(crate) held: HeldValues,
+    transit: TransitTotals,
 }
 
 impl SessionMemory {
@@ -117,6 +153,19 @@ impl SessionMemory {
         self.node.spill_area()
     }
 
+    pub(crate) fn catalog_limit(&self) -> usize {
+        self.node.catalog_limit.load(Relaxed)
+    }
+
+    pub(crate) fn operator_budget(&self) -> usize {
+        self.node.operator_budget()
+    }
+
+    /// Whether a cache of the session with so many bytes should be emptied.
+    pub(crate) fn is_cache_too_large(&self, bytes: usize) -> bool {
+        bytes > self.node.operator_budget() / 2 || self.node.is_worth_releasing(bytes)
+    }
+
     pub(crate) fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
         let before = self.bytes.fetch_add(bytes, Relaxed);
         let own = (before + bytes) / ACCOUNTING_UNIT_BYTES;
@@ -124,17 +173,16 @@ impl SessionMemory {
         if steps == 0 {
             return Ok(());
         }
-        let (used, limit) =
-            (self.node.used.fetch_add(steps, Relaxed).wrapping_add(steps), self.node.limit.load(Relaxed));
-        if used <= limit {
+        let in_transit = self.node.transit.bytes() / ACCOUNTING_UNIT_BYTES;
+        let used = self.node.used.fetch_add(steps, Relaxed).wrapping_add(steps).saturating_add(in_transit);
+        if used <= self.node.limit.load(Relaxed) {
             return Ok(());
         }
         self.release_bytes(bytes);
-        let others = used.saturating_sub(own);
-        Err(Error::new(SqlState::OUT_OF_MEMORY, format!("out of memory for {purpose}"))
-            .with_detail(format!(
-                "The statements of this node may hold {limit} MiB. This session needs at least {own} MiB, and others hold {others} MiB."
-            ))
+        let own = own + self.transit.bytes() / ACCOUNTING_UNIT_BYTES;
+        Err(self
+            .node
+            .out_of_memory_error(purpose, own, used.saturating_sub(own))
             .with_hint("Work on fewer rows or columns at a time, or start the node with a larger --query-memory."))
     }
 
@@ -171,7 +219,8 @@ pub struct MemoryCharge {
 }
 
 impl MemoryCharge {
-    pub(super) fn bytes(&self) -> usize {
+    /// The bytes that it holds.
+    pub fn bytes(&self) -> usize {
         self.bytes
     }
 
@@ -217,9 +266,7 @@ impl MemoryCharge {
     /// Whether the node has only its last quarter left, and this charge is large enough to be worth spilling.
     pub fn is_node_memory_low(&self) -> bool {
         let node = &self.session.node;
-        self.bytes > node.operator_budget() / 16
-            && node.used.load(Relaxed) * ACCOUNTING_UNIT_BYTES / 3 >= node.operator_budget()
-            && node.has_disk.load(Relaxed)
+        node.is_worth_releasing(self.bytes) && node.has_disk.load(Relaxed)
     }
 
     /// Takes `bytes` more.
@@ -230,6 +277,22 @@ impl MemoryCharge {
             gauges.memory.add(bytes);
         }
         Ok(())
+    }
+
+    /// Grows or shrinks to `bytes`. Shrinking cannot fail.
+    pub fn resize(&mut self, bytes: usize) -> Result<()> {
+        self.shrink_to(bytes);
+        self.grow(bytes - self.bytes)
+    }
+
+    /// Releases all but `bytes`.
+    pub fn shrink_to(&mut self, bytes: usize) {
+        let released = self.bytes.saturating_sub(bytes);
+        if let Some(gauges) = &self.gauges {
+            gauges.memory.remove(released);
+        }
+        self.session.release_bytes(released);
+        self.bytes -= released;
     }
 
     /// Grows by the values of a row that is kept, and by `overhead` bytes.

@@ -2,6 +2,7 @@
 
 use super::hub::{NotificationHub, NotifyChannel};
 use super::{Notification, require_cluster_version, slot};
+use crate::memory::MemoryCharge;
 use parking_lot::Mutex;
 use quorate_planner::catalog::DatabaseId;
 use quorate_txn::TxnId;
@@ -11,7 +12,11 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 /// Maximum bytes of notifications queued for one session. Beyond that, notifications are lost.
-const MAX_INBOX_BYTES: usize = 16 << 20;
+pub(super) const MAX_INBOX_BYTES: usize = 16 << 20;
+/// The limit of an inbox on a node that has no memory left to charge them to.
+const MAX_UNCHARGED_INBOX_BYTES: usize = 1 << 20;
+/// The memory of a channel, in its session and in the hub.
+const CHANNEL_BYTES: usize = 640;
 /// Maximum channels of one session, and maximum changes of them in one transaction.
 const MAX_CHANNELS: usize = 100_000;
 
@@ -26,13 +31,16 @@ pub struct NotificationInbox {
 
 #[derive(Debug, Default)]
 struct NotificationQueue {
-    waiting: VecDeque<Notification>,
+    waiting: VecDeque<QueuedNotification>,
     bytes: usize,
     has_lost: bool,
     newest: TxnId,
 }
 
-fn size(notification: &Notification) -> usize {
+/// A notification with its charge, which all inboxes of the node share.
+pub(super) type QueuedNotification = (Notification, Option<Arc<MemoryCharge>>);
+
+pub(super) fn size(notification: &Notification) -> usize {
     size_of::<Notification>() + notification.channel.len() + notification.payload.len()
 }
 
@@ -46,13 +54,14 @@ impl NotificationInbox {
         self.queue.lock().newest
     }
 
-    pub(super) fn push(&self, notification: Notification, id: TxnId) {
+    pub(super) fn push(&self, (notification, charge): QueuedNotification, id: TxnId) {
+        let limit = if charge.is_some() { MAX_INBOX_BYTES } else { MAX_UNCHARGED_INBOX_BYTES };
         let mut queue = self.queue.lock();
         queue.newest = queue.newest.max(id);
-        queue.has_lost |= queue.bytes + size(&notification) > MAX_INBOX_BYTES;
+        queue.has_lost |= queue.bytes + size(&notification) > limit;
         if !queue.has_lost {
             queue.bytes += size(&notification);
-            queue.waiting.push_back(notification);
+            queue.waiting.push_back((notification, charge));
         }
         self.filled.notify_waiters();
     }
@@ -69,7 +78,7 @@ impl NotificationInbox {
     /// 54000 instead of the first lost notification, and on every later call.
     pub fn take(&self) -> Result<Option<Notification>> {
         let mut queue = self.queue.lock();
-        let next = queue.waiting.pop_front();
+        let next = queue.waiting.pop_front().map(|(notification, _)| notification);
         queue.bytes -= next.as_ref().map_or(0, size);
         if next.is_none() && queue.has_lost {
             let message = "the session has fallen too far behind its notifications, and has lost some";
@@ -102,8 +111,8 @@ impl NotificationInbox {
 
     fn discard_channel(&self, channel: &str) {
         let mut queue = self.queue.lock();
-        queue.waiting.retain(|notification| *notification.channel != *channel);
-        queue.bytes = queue.waiting.iter().map(size).sum();
+        queue.waiting.retain(|(notification, _)| *notification.channel != *channel);
+        queue.bytes = queue.waiting.iter().map(|(notification, _)| size(notification)).sum();
     }
 }
 
@@ -124,7 +133,7 @@ pub struct SessionChannels {
     state: Mutex<SessionChannelsState>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct SessionChannelsState {
     listening: BTreeSet<NotifyChannel>,
     /// Channels that are subscribed for a transaction that is committing.
@@ -133,6 +142,8 @@ struct SessionChannelsState {
     changes: Vec<(DatabaseId, ListenChange)>,
     /// The slot of the open transaction, and the number of its notifications.
     sent: Option<(u32, u64)>,
+    /// The charge for `listening` and `changes`.
+    memory: MemoryCharge,
 }
 
 impl SessionChannelsState {
@@ -152,8 +163,15 @@ impl SessionChannelsState {
 
 impl SessionChannels {
     /// The state of a new session, which listens on no channel.
-    pub fn new(hub: Arc<NotificationHub>) -> SessionChannels {
-        SessionChannels { inbox: hub.new_inbox(), hub, state: Mutex::default() }
+    pub fn new(hub: Arc<NotificationHub>, memory: MemoryCharge) -> SessionChannels {
+        let state = SessionChannelsState {
+            listening: BTreeSet::new(),
+            coming: BTreeSet::new(),
+            changes: Vec::new(),
+            sent: None,
+            memory,
+        };
+        SessionChannels { inbox: hub.new_inbox(), hub, state: Mutex::new(state) }
     }
 
     /// The notifications that have arrived for the session.
@@ -186,6 +204,7 @@ impl SessionChannels {
                 let message = format!("a session can listen on at most {MAX_CHANNELS} channels");
                 return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
             }
+            state.memory.grow(CHANNEL_BYTES)?;
         } else if state.changes.len() >= 2 * MAX_CHANNELS {
             let message = format!("a transaction can run LISTEN and UNLISTEN at most {} times", 2 * MAX_CHANNELS);
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
@@ -201,7 +220,10 @@ impl SessionChannels {
 
     /// Forgets the changes since a savepoint.
     pub fn rollback_to(&self, mark: usize) {
-        self.state.lock().changes.truncate(mark);
+        let mut state = self.state.lock();
+        state.changes.truncate(mark);
+        let channels = state.listening.len() + state.changes.len();
+        state.memory.shrink_to(channels * CHANNEL_BYTES);
     }
 
     /// The key of the transaction's next notification.
@@ -274,6 +296,7 @@ impl SessionChannels {
             self.hub.unsubscribe(channel, &self.inbox);
             self.inbox.discard_channel(&channel.1);
         }
+        state.memory.shrink_to(wanted.len() * CHANNEL_BYTES);
         (state.listening, state.coming, state.changes) = (wanted, BTreeSet::new(), Vec::new());
     }
 }

@@ -1,8 +1,9 @@
 //! The listeners of one node, and the task that reads notifications for them. It runs only while there are any.
 
-use super::channels::NotificationInbox;
+use super::channels::{MAX_INBOX_BYTES, NotificationInbox, QueuedNotification, size};
 use super::{Notification, slot};
 use crate::broadcast::Broadcast;
+use crate::memory::{MemoryCharge, SessionMemory};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_planner::catalog::DatabaseId;
@@ -29,6 +30,8 @@ pub struct NotificationHub {
     pub(super) client: Client,
     runtime: Runtime,
     pub(super) node: u64,
+    /// The account of the notifications in the inboxes.
+    memory: Arc<SessionMemory>,
     /// Held for a look-up or for the delivery of one page; the lock of an inbox is taken inside it.
     state: Mutex<HubState>,
     /// Wakes the reading task.
@@ -52,6 +55,32 @@ struct HubState {
     free_slots: Vec<u32>,
 }
 
+/// The notifications that one commit has delivered so far, since equal ones count once.
+#[derive(Default)]
+struct DeliveredNotifications {
+    commit: TxnId,
+    messages: BTreeSet<(Arc<str>, Arc<str>)>,
+    bytes: usize,
+}
+
+impl DeliveredNotifications {
+    /// Notes a notification, and returns whether it is new. A commit of any size is delivered, so only its beginning is kept.
+    fn insert(&mut self, commit: TxnId, notification: &Notification) -> bool {
+        if self.commit != commit {
+            *self = DeliveredNotifications { commit, ..DeliveredNotifications::default() };
+        }
+        let message = (notification.channel.clone(), notification.payload.clone());
+        if self.messages.contains(&message) {
+            return false;
+        }
+        if self.bytes < MAX_INBOX_BYTES {
+            self.bytes += size(notification);
+            self.messages.insert(message);
+        }
+        true
+    }
+}
+
 impl std::fmt::Debug for NotificationHub {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Hub").field("node", &self.node).finish_non_exhaustive()
@@ -60,11 +89,12 @@ impl std::fmt::Debug for NotificationHub {
 
 impl NotificationHub {
     /// A hub without listeners.
-    pub fn new(client: Client, runtime: Runtime, node: u64) -> Arc<NotificationHub> {
+    pub fn new(client: Client, runtime: Runtime, node: u64, memory: Arc<SessionMemory>) -> Arc<NotificationHub> {
         Arc::new(NotificationHub {
             client,
             runtime,
             node,
+            memory,
             state: Mutex::default(),
             news: Notify::new(),
             progress: Notify::new(),
@@ -194,7 +224,7 @@ impl NotificationHub {
     async fn read(&self, after: TxnId, upto: TxnId) {
         let mut changes =
             OrderedChanges::new(ChangeInterval { spans: vec![slot::span()], after, upto, old_values: false });
-        let mut sent = (after, BTreeSet::new());
+        let mut sent = DeliveredNotifications::default();
         while !self.state.lock().listeners.is_empty() {
             match changes.next(&self.client).await {
                 Ok(Some(page)) => self.deliver(page, &mut sent),
@@ -214,20 +244,23 @@ impl NotificationHub {
         }
     }
 
-    /// `sent` has the last commit and its messages so far: equal notifications of one transaction count once.
-    fn deliver(&self, page: Vec<KeyChange>, sent: &mut (TxnId, BTreeSet<(Arc<str>, Arc<str>)>)) {
+    fn deliver(&self, page: Vec<KeyChange>, sent: &mut DeliveredNotifications) {
         let state = self.state.lock();
         for KeyChange { id, value, .. } in page {
             let Some((database, notification)) = value.as_deref().and_then(slot::decode) else { continue };
-            let Notification { channel, payload, .. } = notification.clone();
-            let Some(inboxes) = state.listeners.get(&(database, channel.clone())) else { continue };
-            if sent.0 != id {
-                *sent = (id, BTreeSet::new());
-            }
-            if sent.1.insert((channel, payload)) {
+            let Some(inboxes) = state.listeners.get(&(database, notification.channel.clone())) else { continue };
+            if sent.insert(id, &notification) {
+                let charge = self.charge(&notification, inboxes.len());
                 let listening = inboxes.values().filter(|(after, _)| *after < id);
-                listening.for_each(|(_, inbox)| inbox.push(notification.clone(), id));
+                listening.for_each(|(_, inbox)| inbox.push((notification.clone(), charge.clone()), id));
             }
         }
+    }
+
+    /// Charges the node for a notification in so many inboxes, if it has the memory.
+    fn charge(&self, notification: &Notification, inboxes: usize) -> Option<Arc<MemoryCharge>> {
+        let bytes = size(notification) + size_of::<MemoryCharge>() + inboxes * size_of::<QueuedNotification>();
+        let mut charge = self.memory.reserve("notifications");
+        charge.grow(bytes).is_ok().then(|| Arc::new(charge))
     }
 }

@@ -8,7 +8,7 @@ use super::{CatalogRestore, RowSource, StorageAndIndexId};
 use crate::backup::image::CatalogImage;
 use crate::catalog::store::NameKind;
 use crate::ddl::writer::{CatalogWriter, name_taken_error};
-use crate::ddl::{CatalogChange, DdlContext, object};
+use crate::ddl::{CatalogChange, DdlContext, limits, object};
 use crate::eval::SessionInfo;
 use crate::sequence;
 use crate::state::sequences::SequenceState;
@@ -58,7 +58,11 @@ pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template
     (context.env.facts, context.env.settings, context.env.types) = (facts.clone(), settings, types);
     let mut restoration = loaded.inspect_err(|_| crate::eval::undo_call_effects(context.env))?;
     restoration.reset_database_attributes(catalog, owner, new.is_template);
-    restoration.write_descriptors(context).await
+    let change = restoration.write_descriptors(context).await?;
+    if let Some(after) = &change.view {
+        limits::check_catalog_size(&facts, catalog, after)?;
+    }
+    Ok(change)
 }
 
 /// The indexes of the template are ordered by its locale.

@@ -2,16 +2,19 @@
 //!
 //! A plan is made when its statement first runs. It stays valid until one of its catalog look-ups gives another result,
 //! the role or the search path changes, or a `record` that it reads gets other fields.
+//!
+//! Bodies and plans are charged to the session. They are a cache, so those that find no memory are used without being kept.
 
 use super::commit::CallProgress;
 use super::cursor::TransactionCursors;
-use super::statement::{BodyStatement, plan};
+use super::statement::{BodyStatement, BodyStatementKind, plan};
 use crate::eval::{Env, SessionInfo};
+use crate::memory::MemoryCharge;
 use crate::state::lists::CursorPosition;
 use crate::state::session::{RoutineState, SessionState};
 use parking_lot::{Mutex, MutexGuard};
 use quorate_planner::binder::{self, BindContext};
-use quorate_planner::catalog::{CatalogReadSet, CatalogView, RoleId, SearchPath, TableId};
+use quorate_planner::catalog::{CatalogReadSet, CatalogView, FIRST_USER_OID, RoleId, SearchPath, TableId};
 use quorate_planner::parser::plpgsql::{EmbeddedSqlId, RoutineCode};
 use quorate_planner::parser::{self, Statement};
 use quorate_planner::plan::{DomainValueRule, RoutineCall};
@@ -24,6 +27,10 @@ use std::sync::{Arc, Weak};
 /// Maximum cached bodies per session and per routine. A routine has one for each set of types, and for each table.
 const MAX_CACHED_BODIES: usize = 1_024;
 const MAX_CACHED_BODIES_PER_ROUTINE: usize = 128;
+/// The memory of a body beside its text, for each of its statements and expressions, and for the body itself.
+const BODY_PART_BYTES: usize = 512;
+/// The memory of a small plan, which its footprint leaves out.
+const PLAN_OVERHEAD_BYTES: usize = 2 << 10;
 
 /// The routines' part of the state of a session. Each lock is held for one look-up.
 #[derive(Default, quorate_derive::SendSync)]
@@ -87,16 +94,25 @@ impl SessionRoutines {
         }
         let instance = Arc::new(RoutineInstance::new(facts, call)?);
         if id != 0 {
-            let mut instances = self.instances.lock();
-            if instances.len() >= MAX_CACHED_BODIES {
-                instances.clear();
-            }
-            let all = instances.entry(id).or_default();
-            all.retain(|other| other.call.routine == call.routine && other.call != *call);
-            all.truncate(MAX_CACHED_BODIES_PER_ROUTINE);
-            all.insert(0, instance.clone());
+            self.keep_instance(facts, &instance);
         }
         Ok(instance)
+    }
+
+    fn keep_instance(&self, facts: &SessionInfo, instance: &Arc<RoutineInstance>) {
+        let call = &instance.call;
+        let mut instances = self.instances.lock();
+        instances.retain(|id, _| *id < FIRST_USER_OID || facts.catalog.descriptor(*id).is_some());
+        let bytes = instances.values().flatten().map(|kept| kept.memory.lock().bytes()).sum();
+        if instances.len() >= MAX_CACHED_BODIES || facts.memory.is_cache_too_large(bytes) {
+            instances.clear();
+        }
+        let all = instances.entry(call.routine.id).or_default();
+        all.retain(|other| other.call.routine == call.routine && other.call != *call);
+        all.truncate(MAX_CACHED_BODIES_PER_ROUTINE);
+        if instance.memory.lock().grow(instance.body_bytes()).is_ok() {
+            all.insert(0, instance.clone());
+        }
     }
 }
 
@@ -156,6 +172,8 @@ pub(super) struct RoutineInstance {
     plans: Vec<Mutex<Option<Arc<BodyStatement>>>>,
     /// The constraints of the domains that values were assigned to.
     rules: Mutex<BTreeMap<Type, (Arc<[DomainValueRule]>, BindingValidity)>>,
+    /// The charge for the plans, and for the body if the session keeps it. No other lock is taken inside this one.
+    memory: Mutex<MemoryCharge>,
 }
 
 impl RoutineInstance {
@@ -166,7 +184,25 @@ impl RoutineInstance {
                 |error| error.with_context(format!("compilation of PL/pgSQL function \"{}\"", call.routine.name)),
             )?;
         let plans = code.sql.iter().map(|_| Mutex::default()).collect();
-        Ok(RoutineInstance { call: call.clone(), code, types, validity, plans, rules: Mutex::default() })
+        let memory = Mutex::new(facts.memory.reserve("the plans of routines"));
+        Ok(RoutineInstance { call: call.clone(), code, types, validity, plans, rules: Mutex::default(), memory })
+    }
+
+    /// The memory of the parsed body, and of the definition, which it keeps even if the catalog replaces it.
+    fn body_bytes(&self) -> usize {
+        let parts = self.code.sql.iter().map(|sql| BODY_PART_BYTES + sql.text.len());
+        BODY_PART_BYTES + self.call.routine.body.len() + parts.sum::<usize>()
+    }
+
+    /// Keeps the plan of an embedded statement in place of its last one, if there is memory for it.
+    fn keep_plan(&self, id: EmbeddedSqlId, planned: &Arc<BodyStatement>) {
+        let mut kept = self.plans[id].lock();
+        let mut memory = self.memory.lock();
+        let others = memory.bytes() - kept.take().map_or(0, |old| plan_bytes(&old));
+        memory.shrink_to(others);
+        if others <= memory.session().operator_budget() && memory.grow(plan_bytes(planned)).is_ok() {
+            *kept = Some(planned.clone());
+        }
     }
 
     /// The plan of an embedded statement, when the variables have these types.
@@ -179,7 +215,7 @@ impl RoutineInstance {
         let statement = parser::parse(&sql.text)?.pop().unwrap_or_else(Statement::empty);
         let variables = binder::VisibleVariables::in_body(&self.call, &self.code, id);
         let planned = Arc::new(plan(env, &statement, (&sql.text, sql.purpose), &variables, types)?);
-        *self.plans[id].lock() = Some(planned.clone());
+        self.keep_plan(id, &planned);
         Ok(planned)
     }
 
@@ -191,5 +227,15 @@ impl RoutineInstance {
             BindingValidity::bind_and_record(facts, |context| binder::domain_rules_of_type(ty, context))?;
         self.rules.lock().insert(ty.clone(), (rules.clone(), validity));
         Ok(rules)
+    }
+}
+
+/// The memory of a plan, as far as it is not charged by itself.
+fn plan_bytes(planned: &BodyStatement) -> usize {
+    match &planned.work {
+        BodyStatementKind::Program(compiled) if !compiled.program.footprint.is_charged() => {
+            PLAN_OVERHEAD_BYTES + compiled.program.footprint.bytes()
+        }
+        _ => PLAN_OVERHEAD_BYTES,
     }
 }

@@ -5,11 +5,26 @@
 
 use super::{SettingKey, Settings};
 use crate::memory::{MemoryCharge, SessionMemory};
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// Bytes of an entry in a map, or of a name in a list, beside its text.
 const ENTRY_OVERHEAD: usize = 64;
+
+/// The number of versions that may share one charge, since RESET found no memory for theirs.
+const MAX_VERSIONS_PER_CHARGE: usize = 16;
+/// The limit of the settings that are stored for a role or a database. Each of its sessions keeps them without a charge.
+const MAX_STORED_SETTINGS_BYTES: usize = 64 << 10;
+
+/// Refuses the settings of ALTER ROLE or ALTER DATABASE if they are too large together.
+pub(crate) fn check_stored_size(settings: &[(String, String)]) -> Result<()> {
+    let bytes: usize = settings.iter().map(|(name, value)| ENTRY_OVERHEAD + name.len() + value.len()).sum();
+    if bytes <= MAX_STORED_SETTINGS_BYTES {
+        return Ok(());
+    }
+    let message = format!("the settings of a role or database are limited to {} kB", MAX_STORED_SETTINGS_BYTES >> 10);
+    Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).with_hint("RESET some, or keep large values in a table."))
+}
 
 /// The value of a setting.
 #[derive(Clone, Debug)]
@@ -52,6 +67,16 @@ impl Settings {
     pub(super) fn store_charged(&self, text: String) -> Result<StoredSetting> {
         let charge = self.memory.charge(text.len() + 2 * ENTRY_OVERHEAD)?;
         Ok(StoredSetting(Arc::new((text, charge))))
+    }
+
+    /// Begins the version in which `key`, or else every setting, is reset. If no memory is left, it shares the charge of the version
+    /// before it, so that RESET can free some.
+    pub(super) fn begin_reset_version(&mut self, key: Option<&SettingKey>) -> Result<()> {
+        let holders = self.memory.version.as_ref().map_or(0, Arc::strong_count);
+        match self.begin_version(key) {
+            Err(_) if holders <= MAX_VERSIONS_PER_CHARGE => Ok(()),
+            result => result,
+        }
     }
 
     /// Begins the version in which `key` changes.

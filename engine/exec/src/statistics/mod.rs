@@ -7,7 +7,8 @@
 //!   store.rs     the stored records
 //! ```
 //! A node loads the statistics of a table when a plan first asks for them. A node that stores new ones notifies the
-//! others. A node that plans also polls now and then, in case it has missed a notification.
+//! others. A node that plans also polls now and then, in case it has missed a notification. Beyond its limit of
+//! memory, a node keeps only the counts of the largest statistics, and not their values.
 //!
 //! Invariant: statistics abort no transaction: their reads enter no read set, and no plan relies on their records.
 //! Invariant: planning reads only memory.
@@ -49,6 +50,8 @@ pub struct StatisticsCache {
     work: Notify,
     /// The node's limit for the bytes of a sample, if it has one.
     sample_limit: OnceLock<u64>,
+    /// The node's limit for the bytes of the values in all statistics, if it has one.
+    value_limit: OnceLock<u64>,
 }
 
 #[derive(Debug, Default)]
@@ -67,6 +70,8 @@ struct StatisticsCacheState {
 struct TableStatisticsEntry {
     header: Option<StatisticsHeader>,
     statistics: Option<Arc<TableStatistics>>,
+    /// The memory of the values in `statistics`.
+    value_bytes: u64,
     epoch: u64,
     /// The session that has made `statistics` from rows which it has not committed.
     private_to: Option<i32>,
@@ -171,6 +176,24 @@ impl StatisticsCache {
         self.sample_limit.get_or_init(|| bytes);
     }
 
+    /// Keeps the values in the statistics of all tables below so many bytes. Only the first call has an effect.
+    pub fn limit_values(&self, bytes: u64) {
+        self.value_limit.get_or_init(|| bytes);
+    }
+
+    /// Drops the values of the largest statistics until the others fit the limit.
+    fn enforce_value_limit(&self, tables: &mut BTreeMap<TableId, TableStatisticsEntry>) {
+        let Some(limit) = self.value_limit.get() else { return };
+        let mut bytes: u64 = tables.values().map(|entry| entry.value_bytes).sum();
+        while bytes > *limit
+            && let Some(largest) = tables.values_mut().max_by_key(|entry| entry.value_bytes)
+        {
+            bytes -= largest.value_bytes;
+            let counts = largest.statistics.as_deref().map(TableStatistics::without_values);
+            self.replace(largest, counts);
+        }
+    }
+
     pub(crate) fn sample_bytes(&self) -> usize {
         self.sample_limit.get().map_or(MAX_SAMPLE_BYTES, |limit| MAX_SAMPLE_BYTES.min(*limit)) as usize
     }
@@ -245,6 +268,7 @@ impl StatisticsCache {
                 // The record is gone, or a later release has written it.
                 None => entry.header = None,
             }
+            self.enforce_value_limit(&mut state.tables);
         }
         Ok(())
     }
@@ -293,6 +317,7 @@ impl StatisticsCache {
     }
 
     fn replace(&self, entry: &mut TableStatisticsEntry, statistics: Option<TableStatistics>) {
+        entry.value_bytes = statistics.as_ref().map_or(0, value_bytes);
         entry.statistics = statistics.map(Arc::new);
         entry.epoch = self.version.fetch_add(1, Ordering::Release) + 1;
     }
@@ -348,6 +373,7 @@ impl StatisticsCache {
                 due.remove(&table);
             }
             self.install(entry, header, statistics);
+            self.enforce_value_limit(tables);
         }
         crate::broadcast::Broadcast::Analyzed(table).send_to_all_nodes(client).await;
         Ok(())
@@ -363,6 +389,14 @@ impl StatisticsCache {
         let size = statistics.map(|statistics| (statistics.rows, statistics.width)).or(stored);
         StatisticsReport { header: entry.header.clone(), size, statistics: statistics.cloned(), changed, growth }
     }
+}
+
+/// The memory of the common values, the bounds and the sample in statistics.
+fn value_bytes(statistics: &TableStatistics) -> u64 {
+    let columns = statistics.columns.values();
+    let values = columns.flat_map(|column| column.common.iter().map(|(value, _)| value).chain(&column.bounds));
+    let rows = statistics.sample.iter().map(|row| size_of::<Vec<u8>>() + row.len());
+    values.map(quorate_types::Value::size).chain(rows).sum::<usize>() as u64
 }
 
 /// The result of analyzing a table.

@@ -50,6 +50,7 @@ impl SessionStatistics {
         entry.private_to = Some(process_id);
         entry.analyzed = entry.written;
         self.node.replace(entry, Some(statistics));
+        self.node.enforce_value_limit(&mut state.tables);
     }
 
     /// The transaction has ended. Statistics of its own stay if it has committed, until those of the committed rows are stored.

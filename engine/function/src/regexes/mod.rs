@@ -17,6 +17,7 @@ pub use flags::RegexFlags;
 pub use similar::similar_to;
 
 use crate::cache::ParsedArguments;
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use regex_automata::meta::Regex;
@@ -59,7 +60,13 @@ impl RegexCache {
         if let Some((_, _, regex)) = known {
             return Ok(regex.clone());
         }
-        let regex = Arc::new(Pattern::compile(pattern, flags)?);
+        let regex = Arc::new(match Pattern::compile(pattern, flags) {
+            Err(error) if error.is(SqlState::OUT_OF_MEMORY) && !compiled.is_empty() => {
+                compiled.clear();
+                Pattern::compile(pattern, flags)?
+            }
+            result => result?,
+        });
         if compiled.len() == MAX_CACHED_PATTERNS {
             compiled.remove(0);
         }
@@ -78,6 +85,8 @@ pub struct Pattern {
     /// `None` if the library cannot match the pattern.
     linear: Option<LibraryRegexes>,
     automaton: OnceLock<Automaton>,
+    /// Charges a large pattern to the session, whose cursors each keep their own patterns.
+    _memory: ValueBudget,
 }
 
 /// The pattern in the forms that the steps of a search need; the later ones are rarely made.
@@ -114,8 +123,9 @@ impl Pattern {
         let first = first.map_err(|reason| {
             invalid_regex_error(reason.lines().last().unwrap_or_default().trim_start_matches("error: "))
         })?;
+        let memory = ValueBudget::of(source.text.len() + first.as_ref().map_or(0, Regex::memory_usage))?;
         let linear = first.map(|first| LibraryRegexes { first, longest: OnceLock::new(), exact: OnceLock::new() });
-        Ok(Pattern { source, linear, automaton: OnceLock::new() })
+        Ok(Pattern { source, linear, automaton: OnceLock::new(), _memory: memory })
     }
 
     /// The library's forms of the pattern, if a search through so many bytes is sure to end soon.

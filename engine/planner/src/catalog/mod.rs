@@ -57,7 +57,7 @@ pub use access::role::{
     CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, RoleSettings,
 };
 pub use basis::CatalogReadSet;
-pub use catalog_view::{CatalogEntries, CatalogView, Relation};
+pub use catalog_view::{CatalogEntries, CatalogEntryKind, CatalogView, Relation};
 pub use codec::OwnershipRecord;
 pub use collation::UserCollation;
 pub use descriptor::{

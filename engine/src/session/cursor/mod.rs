@@ -129,7 +129,9 @@ impl Session {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
         }
-        let cursor = self.new_cursor(name, if *hold { CursorOrigin::ToHold } else { CursorOrigin::Declared }, sql)?;
+        let mut cursor =
+            self.new_cursor(name, if *hold { CursorOrigin::ToHold } else { CursorOrigin::Declared }, sql)?;
+        cursor.memory.grow(cursor.statement.len())?;
         let execution = self.open_query(declare, params, 0).await?;
         let cursor = SqlCursor {
             query: execution.cursor.as_ref().map(|rows| rows.query.clone()).unwrap_or_default(),
@@ -271,6 +273,10 @@ impl Session {
             true => error.with_hint("Declare it WITHOUT HOLD, in a transaction."),
             false => error,
         })?;
+        // The query names the catalog of its transaction, which the cursor must not keep in memory.
+        if let Some(rows) = &mut source.cursor {
+            rows.query = CursorQuery::default();
+        }
         *cursor.progress.get_mut() = CursorProgress::Running(source);
         cursor.query = CursorQuery::default();
         self.cursors.insert(name, cursor);

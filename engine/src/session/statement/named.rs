@@ -1,21 +1,64 @@
 //! Statements by name: PREPARE and the wire protocol's Parse share one set of names.
+//!
+//! A kept statement is charged with its text, its syntax tree and its plans. The connections of a pool prepare the same statements and
+//! get them from the plan cache, so such a statement is charged once, to the node, for as long as any session keeps it.
 
 use super::prepared::CachedPlan;
 use crate::error::{Error, SqlState};
 use crate::session::{Prepared, Session};
-use quorate_exec::{CursorAndStatementLists, ListedStatement, wall_to_pg};
-use quorate_types::budget::CHARGE_UNIT_BYTES;
+use parking_lot::Mutex;
+use quorate_exec::{CursorAndStatementLists, ListedStatement, MemoryCharge, SessionMemory, wall_to_pg};
+use quorate_types::meter::MemoryFootprint;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-/// The number of small statements per session whose memory is not charged.
-const MAX_UNCHARGED_STATEMENTS: usize = 1_000;
+/// The memory of a syntax tree or a plan that its footprint leaves out: the large nodes at its root.
+const TREE_OVERHEAD_BYTES: usize = 6 << 10;
+/// The ratio of the memory of a small tree to its footprint, which estimates it from the length of its text.
+const BYTES_PER_FOOTPRINT_BYTE: usize = 2;
+
+/// The charge for a kept statement, which lasts until its last holder drops it. The lock is held to resize it.
+type StatementCharge = Arc<Mutex<MemoryCharge>>;
+
+/// The charge for a text with PREPARE commands, whose statements all keep the whole text.
+pub(in crate::session) struct ChargedText {
+    text: Arc<str>,
+    _memory: MemoryCharge,
+}
 
 /// A statement that has a name.
 pub(in crate::session) struct NamedStatement {
     prepared: Arc<Prepared>,
     created: i64,
-    from_sql: bool,
-    _memory: quorate_exec::MemoryCharge,
+    /// The text, if PREPARE has made the statement.
+    prepare_text: Option<Arc<ChargedText>>,
+    _memory: StatementCharge,
+    _name_memory: MemoryCharge,
+}
+
+/// The memory of a syntax tree or a plan, as far as it is not charged by itself.
+fn tree_bytes(footprint: &MemoryFootprint) -> usize {
+    TREE_OVERHEAD_BYTES + if footprint.is_charged() { 0 } else { BYTES_PER_FOOTPRINT_BYTE * footprint.bytes() }
+}
+
+impl Prepared {
+    /// Charges an account for the statement's trees, and for `text_bytes`.
+    fn charge_to(&self, account: &Arc<SessionMemory>, text_bytes: usize) -> Result<StatementCharge, Error> {
+        let trees: usize = self.memory_footprints().iter().map(tree_bytes).sum();
+        let mut charge = account.reserve("prepared statements");
+        charge.grow(size_of::<Prepared>() + text_bytes + trees)?;
+        Ok(Arc::new(Mutex::new(charge)))
+    }
+
+    /// Adjusts the charge of a kept statement to a change of its plans. Returns whether the statement may keep the `added` one.
+    pub(super) fn charge_plan_change(&self, added: &CachedPlan, removed: &[Arc<CachedPlan>]) -> bool {
+        let Some(charge) = self.charge.lock().upgrade() else { return true };
+        let mut charge = charge.lock();
+        let released: usize = removed.iter().map(|planned| tree_bytes(&planned.program.footprint)).sum();
+        let rest = charge.bytes().saturating_sub(released);
+        charge.shrink_to(rest);
+        charge.grow(tree_bytes(&added.program.footprint)).is_ok()
+    }
 }
 
 impl Session {
@@ -35,15 +78,42 @@ impl Session {
     ) -> Result<(), Error> {
         self.refuse_duplicate_name(name)?;
         let created = wall_to_pg(self.gateway.runtime.wall_clock_micros());
-        // Drivers keep some hundred small statements, which sessions share.
-        let is_counted = |bytes: &usize| *bytes >= CHARGE_UNIT_BYTES || self.prepared.len() >= MAX_UNCHARGED_STATEMENTS;
-        let uncharged =
-            prepared.memory_footprints().into_iter().filter(|part| !part.is_charged()).map(|part| part.bytes());
-        let bytes = Some(uncharged.sum::<usize>() + size_of::<Prepared>()).filter(is_counted);
-        let mut memory = self.memory.reserve("prepared statements");
-        memory.grow(name.len() + bytes.unwrap_or(0))?;
-        self.prepared.insert(name.to_owned(), NamedStatement { prepared, created, from_sql, _memory: memory });
+        let prepare_text = if from_sql { Some(self.charge_prepare_text(&prepared.sql)?) } else { None };
+        let memory = self.charge_statement(&prepared, if from_sql { 0 } else { prepared.sql.len() })?;
+        let mut name_memory = self.memory.reserve("prepared statements");
+        name_memory.grow(2 * size_of::<NamedStatement>() + name.len())?;
+        let named = NamedStatement { prepared, created, prepare_text, _memory: memory, _name_memory: name_memory };
+        self.prepared.insert(name.to_owned(), named);
         Ok(())
+    }
+
+    /// Charges a statement that is kept, unless another holder has done so.
+    fn charge_statement(&self, prepared: &Prepared, text_bytes: usize) -> Result<StatementCharge, Error> {
+        if let Some(charge) = prepared.charge.lock().upgrade() {
+            return Ok(charge);
+        }
+        let is_shared = prepared.is_shared.load(Ordering::Relaxed);
+        let account = if is_shared { &self.gateway.shared_memory } else { &self.memory };
+        match prepared.charge_to(account, text_bytes) {
+            Ok(charge) => {
+                *prepared.charge.lock() = Arc::downgrade(&charge);
+                Ok(charge)
+            }
+            // A session that holds little goes on beside one that has taken all memory.
+            Err(_) if is_shared => prepared.charge_to(&self.memory, text_bytes),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn charge_prepare_text(&mut self, text: &Arc<str>) -> Result<Arc<ChargedText>, Error> {
+        if let Some(charged) = self.prepare_text.upgrade().filter(|charged| Arc::ptr_eq(&charged.text, text)) {
+            return Ok(charged);
+        }
+        let mut memory = self.memory.reserve("prepared statements");
+        memory.grow(text.len())?;
+        let charged = Arc::new(ChargedText { text: text.clone(), _memory: memory });
+        self.prepare_text = Arc::downgrade(&charged);
+        Ok(charged)
     }
 
     pub(super) fn refuse_duplicate_name(&self, name: &str) -> Result<(), Error> {
@@ -76,7 +146,7 @@ impl Session {
             statement: named.prepared.sql.clone(),
             created: named.created,
             parameters: named.prepared.parameters.clone(),
-            from_sql: named.from_sql,
+            from_sql: named.prepare_text.is_some(),
         };
         let statements = if with_statements { self.prepared.iter().map(listed).collect() } else { Vec::new() };
         let cursors = self.cursors.iter().map(|(name, cursor)| cursor.to_listed_cursor(name)).collect();

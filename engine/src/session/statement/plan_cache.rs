@@ -84,7 +84,7 @@ impl PlanCache {
         self.entries.lock().bytes as u64
     }
 
-    /// Forgets the statements that no longer fit the catalog. Each keeps the version that it was analysed with alive.
+    /// Forgets the statements that no longer fit the catalog. Each keeps the descriptors that it was analysed with alive.
     pub(crate) fn drop_outdated(&self, newest: &CatalogView) {
         let all = Vec::from_iter(self.entries.lock().by_key.iter().map(|(_, (prepared, _))| prepared.clone()));
         let outdated = all.iter().filter(|prepared| !prepared.has_same_analysis_in(newest));

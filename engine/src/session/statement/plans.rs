@@ -180,12 +180,14 @@ impl Session {
         let planned = Arc::new(CachedPlan { class, ..self.replan(prepared, values)? });
         super::plan_cache::account_for_new_plan(prepared, &planned.program.footprint);
         let mut plans = prepared.plans.lock();
-        plans.retain(|known| self.is_up_to_date(known, view));
+        let mut removed = Vec::from_iter(plans.extract_if(.., |known| !self.is_up_to_date(known, view)));
         if plans.len() >= MAX_PLANS_PER_STATEMENT {
             let oldest = plans.iter().position(|known| known.class.is_some());
-            plans.remove(oldest.unwrap_or(0));
+            removed.push(plans.remove(oldest.unwrap_or(0)));
         }
-        plans.push(planned.clone());
+        if prepared.charge_plan_change(&planned, &removed) {
+            plans.push(planned.clone());
+        }
         Ok(planned)
     }
 

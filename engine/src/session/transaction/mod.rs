@@ -7,6 +7,7 @@
 //! | `block.rs` | opens, fails, commits and rolls back the open transaction |
 //! | `savepoint.rs` | SAVEPOINT, RELEASE and ROLLBACK TO |
 //! | `two_phase.rs` | PREPARE TRANSACTION, COMMIT PREPARED and ROLLBACK PREPARED |
+//! | `prepared_limits.rs` | the number and the memory of prepared transactions |
 //! | `constraints.rs` | SET CONSTRAINTS, and deferred checks |
 //! | `snapshot.rs` | SET TRANSACTION SNAPSHOT, and a fresh snapshot after a wait for a lock |
 //! | `table_lock.rs` | LOCK TABLE, and the statements that wait for it |
@@ -28,6 +29,7 @@ pub(super) mod commit_trace;
 mod constraints;
 mod direct;
 pub(super) mod newer_catalog;
+pub(super) mod prepared_limits;
 pub(super) mod retry_hint;
 mod rights;
 mod savepoint;

@@ -80,6 +80,8 @@ impl Session {
                 "COMMIT it instead, or lock rows.",
             ));
         }
+        let bytes = txn.leader_memory_bytes();
+        self.admit_prepared(detached_key(gid), bytes).await?;
         let about = PreparedAttributes {
             prepared: wall_to_pg(self.gateway.client.oracle().agreed_time_micros()),
             owner: self.identity.actor.name.to_string(),

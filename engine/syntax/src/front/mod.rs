@@ -456,7 +456,13 @@ fn parse_prepare(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         cursor.expect_token(&Token::RParen)?;
     }
     cursor.expect("as")?;
-    Ok(StatementKind::Prepare { name, types, statement: parse_inner_statement(cursor)? })
+    let mut statement = parse_inner_statement(cursor)?;
+    // The session keeps this tree alone, so it is not charged for the other statements of the text.
+    statement.footprint = meter::run(|| {
+        crate::lex::memory_charge::charge_parse_memory(cursor.places.text(statement.start, statement.end));
+        meter::take_footprint()
+    })?;
+    Ok(StatementKind::Prepare { name, types, statement })
 }
 
 /// Parses what follows EXECUTE.

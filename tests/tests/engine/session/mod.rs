@@ -11,6 +11,7 @@ mod expressions;
 mod first_rows;
 mod index_builds;
 mod jobs;
+mod kept;
 mod large;
 mod locale;
 mod locking_routines;

@@ -39,6 +39,9 @@ const LOCK_MEMORY_DIVISOR: u64 = 10;
 /// The bytes that every transaction may write, however much the others use.
 const GUARANTEED_WRITE_BYTES: u64 = 1 << 20;
 
+/// The large commits of a node may have so many bytes in flight together, however low its limit is.
+const MIN_IN_FLIGHT_BYTES: u64 = 12 << 20;
+
 /// The account of a node.
 #[derive(Debug)]
 pub(in crate::transaction) struct WriteMemoryPool {
@@ -49,6 +52,8 @@ pub(in crate::transaction) struct WriteMemoryPool {
     /// The number of transactions that have a filter. They share half of the limit for these.
     filters: AtomicU64,
     exact_keys: AtomicU64,
+    /// The number of large commits that are sending their rows.
+    senders: AtomicU64,
 }
 
 impl WriteMemoryPool {
@@ -61,6 +66,7 @@ impl WriteMemoryPool {
             elastic,
             filters,
             exact_keys: DEFAULT_EXACT_KEY_LIMIT_BYTES.into(),
+            senders: AtomicU64::new(0),
         }
     }
 
@@ -81,6 +87,28 @@ impl WriteMemoryPool {
     /// Sets the limit for later writes.
     pub fn set_limit(&self, bytes: u64) {
         self.limit.store(bytes, Ordering::Relaxed);
+    }
+}
+
+/// A large commit's equal part of the bytes that all may have in flight, until it is dropped. A block is copied on its way into the
+/// log, so together they get half of the account's limit.
+pub(in crate::transaction) struct InFlightShare(Arc<WriteMemoryPool>);
+
+impl InFlightShare {
+    pub fn of(memory: Arc<WriteMemoryPool>) -> InFlightShare {
+        memory.senders.fetch_add(1, Ordering::Relaxed);
+        InFlightShare(memory)
+    }
+
+    pub fn bytes(&self) -> usize {
+        let all = (self.0.capacity() / 2).max(MIN_IN_FLIGHT_BYTES);
+        usize::try_from(all / self.0.senders.load(Ordering::Relaxed)).unwrap_or(usize::MAX)
+    }
+}
+
+impl Drop for InFlightShare {
+    fn drop(&mut self) {
+        self.0.senders.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -279,6 +307,12 @@ impl Transaction {
     /// Declares that the transaction will never commit, so that no leader needs memory for its keys.
     pub fn mark_never_commits(&mut self) {
         self.memory.change(|used| used.reserves_spans = true);
+    }
+
+    /// The memory that the leaders of its ranges keep for its locks and written keys, while it is prepared.
+    pub fn leader_memory_bytes(&self) -> u64 {
+        let keys: u64 = if self.memory.reserves_spans { 0 } else { self.memory.intents.iter().sum() };
+        keys + self.memory.locked.len() as u64 * LOCK_OVERHEAD_BYTES + self.memory.locked_bytes
     }
 
     /// Whether the constraints of further rows should lock. Otherwise only the commit checks them against other writers.

@@ -2,15 +2,39 @@
 
 use crate::catalog::index_span;
 use crate::cluster::SplitRequest;
+use crate::ddl::limits::check_range_count;
 use crate::eval::Context;
 use crate::keys::IndexLayout;
+use crate::notice::Notice;
 use quorate_planner::catalog::{IndexId, Table};
 use quorate_planner::plan::Expr;
 use quorate_storage::Span;
 use quorate_types::error::{Error, Result};
 
+/// The boundaries of [`split_boundaries`], as far as the role may have them. Each range takes memory on its nodes, and any role can
+/// make a temporary table.
+pub async fn admit_boundaries(
+    context: &mut Context<'_>,
+    table: &Table,
+    index: Option<IndexId>,
+    rows: &[Vec<Expr>],
+    unpins: bool,
+) -> Result<Vec<SplitRequest>> {
+    let boundaries = split_boundaries(context, table, index, rows, unpins)?;
+    if unpins {
+        return Ok(boundaries);
+    }
+    let facts = context.env.facts.clone();
+    if facts.catalog.is_temporary(table.schema) && !facts.actor.superuser {
+        context.env.notice(Notice::new(format!("temporary table \"{}\" is not split", table.name)));
+        return Ok(Vec::new());
+    }
+    check_range_count(&facts, boundaries.len()).await?;
+    Ok(boundaries)
+}
+
 /// The boundaries to pin or unpin in an index, or else in the table: its rows, or for UNSPLIT ALL each of its indexes.
-pub fn split_boundaries(
+fn split_boundaries(
     context: &Context<'_>,
     table: &Table,
     index: Option<IndexId>,

@@ -5,7 +5,7 @@ use crate::catalog::SharedDescriptor;
 use imbl::ordmap::DiffItem;
 
 /// The key of a difference between two maps, with its value before and after.
-fn split_diff_item<'m, K, V>(item: DiffItem<'m, 'm, K, V>) -> (&'m K, Option<&'m V>, Option<&'m V>) {
+pub(super) fn split_diff_item<'m, K, V>(item: DiffItem<'m, 'm, K, V>) -> (&'m K, Option<&'m V>, Option<&'m V>) {
     match item {
         DiffItem::Add(key, new) => (key, None, Some(new)),
         DiffItem::Update { old: (key, old), new: (_, new) } => (key, Some(old), Some(new)),
@@ -61,6 +61,7 @@ impl CatalogView {
                 None => merged.ownerships.remove(place),
             };
         }
+        merged.sizes.apply_changes(&before.sizes, &after.sizes);
         merged
     }
 }

@@ -1,9 +1,14 @@
 //! `CatalogView`: one version of the whole catalog in memory, and how names are found in it.
 //!
-//! Tables, views, indexes and sequences of a schema share one set of names. `changes.rs` compares two versions.
+//! Tables, views, indexes and sequences of a schema share one set of names. `changes.rs` compares two versions, and
+//! `memory.rs` counts their bytes.
 
 mod changes;
 mod long_names;
+mod memory;
+
+pub use memory::CatalogEntryKind;
+pub(super) use memory::EntrySize;
 
 use super::access::role::{Ownership, Role};
 use super::basis::{CatalogLookup, LookupTrace};
@@ -108,6 +113,7 @@ pub struct CatalogView {
     comments: OrdMap<(u32, u32), Arc<str>>,
     /// The owners and rights of the objects that have a record.
     ownerships: OrdMap<u32, Arc<Ownership>>,
+    sizes: memory::CatalogSizes,
 }
 
 /// Stored rows of the catalog.
@@ -119,6 +125,8 @@ pub struct CatalogEntries {
     pub records: Vec<(u32, OwnershipRecord)>,
     /// The comments: object, column or 0, and text.
     pub comments: Vec<(u32, u32, String)>,
+    /// The stored bytes of the descriptors and records, by id.
+    pub stored_bytes: Vec<(u32, CatalogEntryKind, usize)>,
 }
 
 impl CatalogView {
@@ -134,7 +142,7 @@ impl CatalogView {
 
     /// Another version, in which `entries` are all that is stored under the `changed` ids.
     pub fn updated(&self, version: u64, changed: &[RangeInclusive<u32>], entries: CatalogEntries) -> CatalogView {
-        let CatalogEntries { mut descriptors, records, comments } = entries;
+        let CatalogEntries { mut descriptors, records, comments, stored_bytes } = entries;
         let (mut view, mut gone) = (CatalogView { version, ..self.clone() }, Vec::new());
         for role in system::roles().filter(|role| changed.iter().any(|ids| ids.contains(&role.id.0))) {
             descriptors.entry(role.id.0).or_insert(Descriptor::Role(role));
@@ -152,6 +160,7 @@ impl CatalogView {
             for (key, _) in self.comments.range((first, 0)..=(last, u32::MAX)) {
                 view.comments.remove(key);
             }
+            view.sizes.remove_ids(&(first..=last));
         }
         let ids: Vec<u32> = descriptors.keys().copied().collect();
         descriptors.into_values().for_each(|descriptor| view.put(descriptor));
@@ -166,6 +175,7 @@ impl CatalogView {
         ids.into_iter().for_each(|id| view.add_dependency_edges(id));
         records.into_iter().for_each(|(id, record)| view.set_record(id, record));
         comments.iter().for_each(|(id, column, text)| view.set_comment(*id, *column, Some(text)));
+        stored_bytes.into_iter().for_each(|(id, kind, bytes)| view.count_entry(id, kind, bytes));
         view
     }
 
@@ -183,6 +193,7 @@ impl CatalogView {
         let mut view = self.clone();
         view.remove(id);
         view.ownerships.remove(&id);
+        view.sizes.remove_ids(&(id..=id));
         view
     }
 
@@ -199,10 +210,14 @@ impl CatalogView {
 
     /// Changes a comment: of an object (`column` 0) or of a column.
     pub fn set_comment(&mut self, id: u32, column: u32, comment: Option<&str>) {
-        match comment {
-            Some(comment) => self.comments.insert((id, column), comment.into()),
-            None => self.comments.remove(&(id, column)),
-        };
+        let kind = CatalogEntryKind::Comment(column);
+        if let Some(comment) = comment {
+            self.comments.insert((id, column), comment.into());
+            self.count_entry(id, kind, comment.len());
+        } else {
+            self.comments.remove(&(id, column));
+            self.sizes.set((id, kind), None);
+        }
     }
 
     /// The comment on an object (`column` 0) or a column.
