@@ -1,6 +1,7 @@
 //! Access rules and the certificates of clients, with every command that connects. `postgres.rs` has the tests that need
 //! PostgreSQL.
 
+mod listener;
 mod postgres;
 
 use crate::nodes::WatchedNode;
@@ -50,6 +51,7 @@ impl Site {
         let key = KeyPair::generate().unwrap();
         let mut params = CertificateParams::new(["client.test".to_owned()]).unwrap();
         params.distinguished_name.push(DnType::CommonName, role);
+        params.serial_number = Some(rcgen::SerialNumber::from_slice(role.as_bytes()));
         params.extended_key_usages.push(ExtendedKeyUsagePurpose::ClientAuth);
         self.write(&format!("{role}.crt"), params.signed_by(&key, &self.authority).unwrap().pem());
         self.write(&format!("{role}.key"), key.serialize_pem());
