@@ -103,7 +103,7 @@ async fn changes_are_logged_with_their_outcome() {
     let mut node = AuditedNode::start("json");
     let root = node.connect("root").await;
     let padding = "/* padding */".repeat(2_000);
-    let cases: [(&str, &[&str]); 12] = [
+    let cases: [(&str, &[&str]); 14] = [
         ("CREATE TABLE t (id serial PRIMARY KEY, password text); TRUNCATE t RESTART IDENTITY", &[]),
         ("CREATE ROLE ann PASSWORD $x$s3cret$x$ LOGIN", &["committed|create role ann password $1 login"]),
         (&format!("ALTER ROLE ann {padding} CREATEDB"), &["committed|alter role ann createdb"]),
@@ -116,6 +116,11 @@ async fn changes_are_logged_with_their_outcome() {
                 BEGIN CREATE ROLE d; RAISE 'no'; EXCEPTION WHEN OTHERS THEN NULL; END;
                 COMMIT; CREATE ROLE e; ROLLBACK; END $$",
             &["rolled back|create role d", "committed|alter role b password $1", "rolled back|create role e"],
+        ),
+        ("CREATE TABLE set (); ALTER TABLE set OWNER TO b", &["committed|alter table set owner to b"]),
+        (
+            "DO $$ BEGIN EXECUTE 'CREATE ROLE ' || repeat('n', 2000); END $$",
+            &[&format!("committed|create role {}", "n".repeat(63))],
         ),
         ("ALTER TABLE t OWNER TO b", &["committed|alter table t owner to b"]),
         (

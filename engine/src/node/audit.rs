@@ -7,7 +7,9 @@ use super::NodeInner;
 use super::settings::ClusterSettingValues;
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::cluster::SettingStatus;
+use quorate_exec::cluster_version_error;
 use quorate_exec::settings::parse_boolean;
+use quorate_storage::Feature;
 
 pub(super) struct AuditSettingDefinition {
     pub(super) name: &'static str,
@@ -65,6 +67,14 @@ impl AuditSettingDefinition {
 }
 
 impl NodeInner {
+    /// Refuses a setting while an earlier release, which would ignore it, may run in the cluster or on this directory.
+    pub(super) fn check_can_audit(&self, name: &str) -> Result<()> {
+        if self.running.store.version().has(Feature::AccessControls) {
+            return Ok(());
+        }
+        Err(cluster_version_error(format!("{name} needs cluster version {}", Feature::AccessControls.min_version())))
+    }
+
     /// Takes the values from settings that have just been read from the cluster.
     pub(super) fn adopt_audit_settings(&self, stored: &ClusterSettingValues) {
         *self.audit_settings.lock() = DEFINITIONS.map(|definition| stored.get(definition.name).copied().unwrap_or(0));

@@ -1,8 +1,8 @@
 //! Decides which of a session's logins, statements and errors go to the audit log ([`quorate_exec::audit`]).
 //!
 //! A statement is logged once before its first attempt, and again if it fails. An error is logged where the statement
-//! is known: after its analysis, its execution, or its rows and COPY data. The listener reports every error that it sends,
-//! which covers the others, such as those of a commit at Sync or of a replication command.
+//! is known: after its analysis, its execution, or its rows and COPY data. The listener reports every error that it
+//! sends, which covers the others, such as those of a commit at Sync or of a replication command.
 
 use super::{Prepared, Session};
 use crate::error::{Error, SqlState};

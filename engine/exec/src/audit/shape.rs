@@ -4,15 +4,14 @@
 //!   ALTER ROLE ann PASSWORD 'x' /* padding */ SUPERUSER  ─►  alter role ann password $1 superuser
 //!   SET app.key = x                                      ─►  set app.key = $1
 //! ```
-//! [`statement_shape`] reads only the beginning of a text, so padding would hide the rest. It gets the text in parts here,
-//! without comments and without the contents of strings.
+//! [`statement_shape`] reads only the beginning of a text, so padding would hide the rest. It gets the text in
+//! parts here, without comments and without the contents of strings.
 
-use crate::settings;
 use quorate_planner::parser::{LexemeKind, Lexer, RareToken, statement_shape};
 
 /// A part ends with the token that reaches this size. Both limits together stay below that of [`statement_shape`].
 const MAX_PART_BYTES: usize = 8 << 10;
-/// A longer token is no name, and is replaced like a string.
+/// A longer token is replaced like a string. It is no name, since names are cut before a text is parsed.
 const MAX_TOKEN_BYTES: usize = 1 << 10;
 
 /// The parts of the shape of a statement that has been parsed.
@@ -53,7 +52,7 @@ fn is_string(token: LexemeKind) -> bool {
     )
 }
 
-/// Finds the value in `SET name = value` where the name is none of our settings. That value may be a secret, and needs
+/// Finds the value in `SET name = value` for a custom setting or for `password`. That value may be a secret, and needs
 /// no quotes.
 #[derive(Default)]
 struct AssignmentScanner {
@@ -74,7 +73,9 @@ impl AssignmentScanner {
             _ if is_word("set") => Some(String::new()),
             Some(name) if name.is_empty() && (is_word("local") || is_word("session")) => Some(name),
             Some(name) if token == "=" || is_word("to") => {
-                self.awaits_value = !settings::names().any(|known| known.eq_ignore_ascii_case(name.trim_matches('"')));
+                // A name that begins with a period follows a schema that is called `set`.
+                let is_custom = name.contains('.') && !name.starts_with('.');
+                self.awaits_value = is_custom || name.eq_ignore_ascii_case("password");
                 None
             }
             Some(name) if name.is_empty() || name.ends_with('.') || token == "." => Some(name + token),

@@ -4,7 +4,7 @@
 //! Settings whose other values would change PostgreSQL's behaviour,
 //! but are not implemented here, accept only the values that are true here (`SettingDefinition::only`). The many that tune
 //! PostgreSQL's planner, memory and logs (`on`, `off`, `int`, `size`, `real`, `word`) are checked and stored, so that
-//! clients may set them, but have no effect unless [`DerivedSettings`](super::DerivedSettings) names them.
+//! clients may set them, but most have no effect.
 
 use super::session::SESSION_SETTINGS;
 use super::value::{SettingUnit, format_like_printf_g};

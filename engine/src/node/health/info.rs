@@ -306,8 +306,8 @@ impl ClusterInfo for NodeInner {
         if name == isolation::SETTING_NAME && !is_alone {
             self.require_feature(Feature::DefaultIsolation, name)?;
         }
-        if audit::find_setting(name).is_some() && value.is_some() && !is_alone {
-            self.require_feature(Feature::AccessControls, name)?;
+        if audit::find_setting(name).is_some() && value.is_some() {
+            self.check_can_audit(name)?;
         }
         if name == passwords::SETTING_NAME && value.is_some() {
             self.check_can_require_passwords().await?;

@@ -78,6 +78,24 @@ async fn access_rules_wait_for_the_end_of_the_hold() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_settings_of_the_audit_log_wait_for_the_end_of_the_hold() {
+    let directory = tempfile::tempdir().unwrap();
+    let node = found_at(6, directory.path(), &NodeOptions::directory(directory.path())).await;
+    let stored =
+        ["SELECT quorate.set_cluster_setting('log_statement', 'ddl')", "ALTER ROLE root SET log_connections = on"];
+    for sql in stored {
+        let refusal = node.db().batch(sql).await.unwrap_err();
+        assert!(refusal.message().contains("cluster version 7"), "{sql}: {refusal}");
+    }
+    node.db().batch("SET log_statement = ddl; ALTER ROLE root SET log_statement = ddl").await.unwrap();
+    node.db().batch("SELECT quorate.set_cluster_setting('cluster_version', 'newest')").await.unwrap();
+    for sql in stored {
+        node.db().batch(sql).await.unwrap();
+    }
+    stop(node).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_joins_with_a_hold_has_the_version_of_its_cluster() {
     for (version, held_at) in [(PREVIOUS, Some(PREVIOUS)), (NEWEST_VERSION, None)] {
         let directory = tempfile::tempdir().unwrap();
