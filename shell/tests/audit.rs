@@ -103,7 +103,7 @@ async fn changes_are_logged_with_their_outcome() {
     let mut node = AuditedNode::start("json");
     let root = node.connect("root").await;
     let padding = "/* padding */".repeat(2_000);
-    let cases: [(&str, &[&str]); 14] = [
+    let cases: [(&str, &[&str]); 17] = [
         ("CREATE TABLE t (id serial PRIMARY KEY, password text); TRUNCATE t RESTART IDENTITY", &[]),
         ("CREATE ROLE ann PASSWORD $x$s3cret$x$ LOGIN", &["committed|create role ann password $1 login"]),
         (&format!("ALTER ROLE ann {padding} CREATEDB"), &["committed|alter role ann createdb"]),
@@ -122,6 +122,9 @@ async fn changes_are_logged_with_their_outcome() {
             "DO $$ BEGIN EXECUTE 'CREATE ROLE ' || repeat('n', 2000); END $$",
             &[&format!("committed|create role {}", "n".repeat(63))],
         ),
+        ("ALTER ROLE b SET log_statement = 'none'", &["committed|alter role b set log_statement = none"]),
+        ("CREATE VIEW v WITH (security_invoker) AS SELECT 1", &[]),
+        ("ALTER VIEW v RESET (security_invoker)", &["committed|alter view v reset (security_invoker)"]),
         ("ALTER TABLE t OWNER TO b", &["committed|alter table t owner to b"]),
         (
             "CREATE POLICY p ON t USING (password = 's3cret'); DROP POLICY p ON t",
@@ -196,6 +199,7 @@ async fn each_denial_is_logged_once() {
 
     // An error at Parse, and one that the client never sees.
     ann.prepare("SELECT a FROM s.u").await.unwrap_err();
+    succeed(&ann, "DO $$ BEGIN RAISE insufficient_privilege; EXCEPTION WHEN OTHERS THEN NULL; END $$").await;
     succeed(&ann, "DO $$ BEGIN PERFORM FROM t; EXCEPTION WHEN OTHERS THEN NULL; END $$").await;
     let expected = [
         "denied|select a from s.u|permission denied for schema s",
@@ -245,6 +249,25 @@ async fn log_statement_has_the_levels_of_postgres() {
         "statement failed",
     ];
     assert_eq!(node.new_lines(&["message", "statement"]), expected);
+}
+
+#[tokio::test]
+async fn a_routine_hides_no_statement() {
+    let mut node = AuditedNode::start("json");
+    let root = node.connect("root").await;
+    let block = "DO $$ BEGIN CREATE TABLE t (a text); EXECUTE 'INSERT INTO t VALUES (''s3cret'')';
+        PERFORM a FROM t; DROP TABLE t; END $$";
+    let [create, insert, drop] = ["create table t (a text)", "insert into t values ($1)", "drop table t"];
+    let levels: [(&str, &[&str]); 3] = [
+        ("ddl", &[create, drop]),
+        ("mod", &[create, insert, drop]),
+        ("all", &["do $1", create, insert, "select a from t", drop]),
+    ];
+    for (level, expected) in levels {
+        succeed(&root, &format!("SET log_statement = '{level}'")).await;
+        succeed(&root, block).await;
+        assert_eq!(node.new_lines(&["statement"]), expected, "{level}");
+    }
 }
 
 #[tokio::test]

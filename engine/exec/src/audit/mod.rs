@@ -6,7 +6,7 @@
 //! | `denied` | always, for an error 42501 | the session, or the routine that catches it |
 //! | `change` | always, with its outcome | `session.rs`, or the node for its own flags and tokens |
 //! | `login`, `logout` | under `log_connections`, `log_disconnections` | the session and the HTTP listener |
-//! | `statement`, `statement failed` | under `log_statement` | the session |
+//! | `statement`, `statement failed` | under `log_statement` | the session, and routines for their statements |
 //!
 //! `shape.rs` removes the values from a statement. A text that does not parse is never logged, because any of its words
 //! may be a password. Neither are parameters, nor the messages of errors that can quote a value.

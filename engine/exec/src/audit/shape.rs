@@ -13,6 +13,7 @@ use quorate_planner::parser::{LexemeKind, Lexer, RareToken, statement_shape};
 const MAX_PART_BYTES: usize = 8 << 10;
 /// A longer token is replaced like a string. It is no name, since names are cut before a text is parsed.
 const MAX_TOKEN_BYTES: usize = 1 << 10;
+const LOG_SETTING_VALUES: [&str; 6] = ["none", "ddl", "mod", "all", "on", "off"];
 
 /// The parts of the shape of a statement that has been parsed.
 pub(super) fn shape_parts(sql: &str) -> impl Iterator<Item = String> {
@@ -31,9 +32,15 @@ pub(super) fn shape_parts(sql: &str) -> impl Iterator<Item = String> {
             }
             end = lexeme.end;
             let text = &sql[lexeme.start..lexeme.end];
-            let is_value = may_set_values && assignment.is_secret_value(text);
-            let is_shown = !is_value && text.len() <= MAX_TOKEN_BYTES && !is_string(lexeme.token);
-            part.push_str(if is_shown { text } else { "''" });
+            let assigned = if may_set_values { assignment.scan(text) } else { None };
+            let word = text.trim_matches('\'');
+            part.push_str(match assigned {
+                Some(name) if is_secret_setting(&name) => "''",
+                // An auditor must see how the log itself is set.
+                Some(name) if name.starts_with("log_") && LOG_SETTING_VALUES.contains(&word) => word,
+                _ if text.len() > MAX_TOKEN_BYTES || is_string(lexeme.token) => "''",
+                _ => text,
+            });
         }
         (!part.is_empty()).then(|| statement_shape(&part))
     })
@@ -52,35 +59,39 @@ fn is_string(token: LexemeKind) -> bool {
     )
 }
 
-/// Finds the value in `SET name = value` for a custom setting or for `password`. That value may be a secret, and needs
-/// no quotes.
+/// Whether the value of this setting may be a secret, which needs no quotes. A name that begins with a period is no
+/// custom setting, but follows a schema that is called `set`.
+fn is_secret_setting(name: &str) -> bool {
+    name == "password" || name.contains('.') && !name.starts_with('.')
+}
+
+/// Finds the value in `SET name = value`.
 #[derive(Default)]
 struct AssignmentScanner {
-    /// The name so far, from SET up to its operator.
+    /// The name so far, in lower case.
     name: Option<String>,
-    /// Whether the next token is such a value.
-    awaits_value: bool,
+    has_operator: bool,
 }
 
 impl AssignmentScanner {
-    /// Takes the next token, and returns whether it is such a value.
-    fn is_secret_value(&mut self, token: &str) -> bool {
-        if std::mem::take(&mut self.awaits_value) {
-            return true;
+    /// Takes the next token. Returns the name of a setting if the token is its value.
+    fn scan(&mut self, token: &str) -> Option<String> {
+        if std::mem::take(&mut self.has_operator) {
+            return self.name.take();
         }
         let is_word = |word: &str| token.eq_ignore_ascii_case(word);
         self.name = match self.name.take() {
             _ if is_word("set") => Some(String::new()),
             Some(name) if name.is_empty() && (is_word("local") || is_word("session")) => Some(name),
             Some(name) if token == "=" || is_word("to") => {
-                // A name that begins with a period follows a schema that is called `set`.
-                let is_custom = name.contains('.') && !name.starts_with('.');
-                self.awaits_value = is_custom || name.eq_ignore_ascii_case("password");
-                None
+                self.has_operator = true;
+                Some(name)
             }
-            Some(name) if name.is_empty() || name.ends_with('.') || token == "." => Some(name + token),
+            Some(name) if name.is_empty() || name.ends_with('.') || token == "." => {
+                Some(name + &token.to_ascii_lowercase())
+            }
             _ => None,
         };
-        false
+        None
     }
 }

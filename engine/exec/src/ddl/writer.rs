@@ -547,11 +547,14 @@ impl HasEnv for CatalogWriter<'_, '_> {
     }
 }
 
-/// Whether a new descriptor changes a role, row security, or the role whose rights a routine runs with.
+/// Whether a new descriptor changes a role, row security, or the role whose rights a routine or a view uses.
 fn changes_access(before: Option<&Descriptor>, after: &Descriptor) -> bool {
     match (before, after) {
         (_, Descriptor::Role(_)) => true,
-        (Some(Descriptor::Table(before)), Descriptor::Table(after)) => before.security != after.security,
+        (Some(Descriptor::Table(before)), Descriptor::Table(after)) => {
+            let view_options = |table: &Table| table.non_materialized_view().map(|view| view.options.clone());
+            before.security != after.security || view_options(before) != view_options(after)
+        }
         (Some(Descriptor::Routine(before)), Descriptor::Routine(after)) => before.is_definer || after.is_definer,
         (None, Descriptor::Routine(after)) => after.is_definer,
         _ => false,

@@ -5,7 +5,7 @@ use super::instance::RoutineInstance;
 use super::loops::LoopState;
 use super::query::LoopPlanCache;
 use super::variables::VariableCharges;
-use crate::audit::{AuditEvent, AuditLine};
+use crate::audit::{AuditEvent, AuditLine, RAISE_ERROR_ROUTINE};
 use crate::eval::nesting::SavedEnv;
 use crate::eval::{CallTransaction, Env};
 use crate::memory::MemoryCharge;
@@ -293,7 +293,7 @@ impl Interpreter<'_, '_> {
             else {
                 continue;
             };
-            if state == SqlState::INSUFFICIENT_PRIVILEGE {
+            if state == SqlState::INSUFFICIENT_PRIVILEGE && error.routine() != Some(RAISE_ERROR_ROUTINE) {
                 self.audit_caught_denial(&error);
             }
             self.leave_loops(handler.start);

@@ -3,6 +3,7 @@
 use super::instance::BindingValidity;
 use super::portal::UnfetchedRows;
 use crate::Row;
+use crate::audit::{AuditEvent, AuditLine};
 use crate::catalog::store::descriptor_key;
 use crate::catalog::{catalog_dependencies, closed_table, dependency_ids, lock_tables, table_gates_of_plan};
 use crate::cursor_tables::enter_cursor_tables;
@@ -16,7 +17,7 @@ use crate::notice::Notice;
 use crate::notify::ListenChange;
 use crate::program::{CalledRoutines, Program};
 use crate::run::{PlanRun, RunOutcome};
-use crate::settings::{Settings, join_list_value};
+use crate::settings::{Settings, StatementLogLevel, join_list_value};
 use crate::state::deferred::DeferredWork;
 use crate::state::lists::CursorQuery;
 use quorate_net::runtime::box_in_place;
@@ -46,8 +47,8 @@ pub(super) struct BodyStatement {
     pub outputs: Vec<Option<usize>>,
     /// The options of the EXPLAIN ANALYZE that it runs under.
     pub analyzes: Option<ExplainOptions>,
-    /// The text of a DDL statement, for the audit log; empty for any other.
-    ddl_text: Box<str>,
+    /// The text for the audit log; empty unless the statement uses tables or is DDL.
+    text: Box<str>,
     /// The variables that it reads, with the types that they had.
     used: Vec<(usize, Type)>,
     validity: BindingValidity,
@@ -174,9 +175,9 @@ pub(super) fn plan(
         && value.as_ref().is_some_and(|it| !it.is_volatile());
     let used = variables.used_slots().into_iter().map(|slot| (slot, types[slot].clone())).collect();
     let outputs = variables.output_argument_positions();
-    let is_ddl = plan.is_some_and(|plan| matches!(plan.body, PlanBody::Ddl(_)));
-    let ddl_text = if is_ddl { sql.get(statement.start..statement.end).unwrap_or(sql) } else { "" }.into();
-    Ok(BodyStatement { work, value, is_plain, row, outputs, analyzes: None, ddl_text, used, validity })
+    let has_tables = matches!(&work, BodyStatementKind::Program(compiled) if compiled.has_tables);
+    let text = if has_tables { sql.get(statement.start..statement.end).unwrap_or(sql) } else { "" }.into();
+    Ok(BodyStatement { work, value, is_plain, row, outputs, analyzes: None, text, used, validity })
 }
 
 /// Makes a statement return its measured plan in place of its rows.
@@ -354,6 +355,9 @@ pub(super) async fn run(
     }
     if compiled.has_tables {
         check_before_statement(txn, env, compiled).await?;
+        if env.settings.derived().log_statement != StatementLogLevel::None {
+            audit_statement(env, &compiled.program.plan, &planned.text);
+        }
     }
     let mut run = PlanRun::new(compiled.program.clone(), env.nested_env(params));
     if txn.is_changing_catalog() && is_redefined(txn, env, &compiled.program.plan)? {
@@ -380,7 +384,7 @@ pub(super) async fn run(
     env.swap_state_with(run.env_mut());
     let result = match &compiled.program.plan.body {
         PlanBody::Ddl(ddl) => {
-            box_in_place(|| run_ddl_statement(&mut run, txn, host.client, ddl, &planned.ddl_text, &mut done)).await
+            box_in_place(|| run_ddl_statement(&mut run, txn, host.client, ddl, &planned.text, &mut done)).await
         }
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => {
             box_in_place(|| run_explain_or_lock(&mut run, txn, host.client, most, &mut done)).await
@@ -401,6 +405,22 @@ pub(super) async fn run(
         done.rest = UnfetchedRows::Locked(Box::new((std::mem::take(&mut done.rows).into_iter(), locked)));
     }
     nesting::sync_env_with_effects(env).map(|()| done)
+}
+
+/// Logs a statement that is about to run, if `log_statement` covers it. The body of a routine is a string, which the
+/// log leaves out, so DO would otherwise hide any statement.
+#[cold]
+fn audit_statement(env: &Env, plan: &Plan, text: &str) {
+    let level = match plan.body {
+        PlanBody::Ddl(_) => StatementLogLevel::Ddl,
+        _ if plan.write_command_name().is_some() => StatementLogLevel::Mod,
+        _ => StatementLogLevel::All,
+    };
+    if level <= env.settings.derived().log_statement {
+        let role = Some(&*env.facts.actor.name);
+        let line = AuditLine { event: AuditEvent::Statement, role, detail: Some("in a routine"), ..Default::default() };
+        env.facts.state.audit.write_statement(line, text);
+    }
 }
 
 /// Like [`run`], and repeats the statement if it meets a newer row.
