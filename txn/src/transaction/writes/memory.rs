@@ -38,6 +38,8 @@ const LOCK_MEMORY_DIVISOR: u64 = 10;
 
 /// The bytes that every transaction may write, however much the others use.
 const GUARANTEED_WRITE_BYTES: u64 = 1 << 20;
+/// The bytes that a transaction may keep in an overdrawn account once it has begun to spill. Many loads at once then stay near the limit.
+const GUARANTEED_SPILLING_BYTES: u64 = 256 << 10;
 
 /// The large commits of a node may have so many bytes in flight together, however low its limit is.
 const MIN_IN_FLIGHT_BYTES: u64 = 12 << 20;
@@ -262,13 +264,17 @@ impl TxnMemoryUsage {
         let growth = self.total().wrapping_sub(before);
         let used = self.memory.used.fetch_add(growth, Ordering::Relaxed).wrapping_add(growth);
         let limit = self.memory.limit.load(Ordering::Relaxed);
-        self.broke = (used > limit && self.total() > GUARANTEED_WRITE_BYTES).then_some(limit);
+        self.broke = (used > limit && self.total() > self.guaranteed_bytes()).then_some(limit);
+    }
+
+    fn guaranteed_bytes(&self) -> u64 {
+        if self.sorted.filter > 0 { GUARANTEED_SPILLING_BYTES } else { GUARANTEED_WRITE_BYTES }
     }
 
     /// Whether the writes in memory should go to disk.
     fn should_spill(&self) -> bool {
         self.sorted.blocks > MAX_SORTED_RESIDENT_BYTES
-            || self.broke.is_some() && self.buffered + self.sorted.blocks > GUARANTEED_WRITE_BYTES
+            || self.broke.is_some() && self.buffered + self.sorted.blocks > self.guaranteed_bytes()
     }
 }
 
