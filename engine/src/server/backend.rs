@@ -137,6 +137,11 @@ impl MessageWriter {
 
     /// One CopyData per row, as PostgreSQL sends them. The session has encoded them.
     pub(super) async fn copy_rows(&mut self, rows: &CopyRows) -> ConnectionResult<Result<(), Error>> {
+        // The statement still holds the page that the lines were made from.
+        let _charge = match self.charge_batch(2 * rows.iter().map(<[u8]>::len).sum::<usize>()) {
+            Ok(charge) => charge,
+            Err(error) => return Ok(Err(error)),
+        };
         for row in rows.iter() {
             let at = self.begin_message(backend::COPY_DATA_TAG);
             self.buffer.extend_from_slice(row);
@@ -147,7 +152,7 @@ impl MessageWriter {
                 return Ok(Err(error));
             }
         }
-        Ok(self.check_row_encoding())
+        Ok(self.take_row_error())
     }
 
     /// Sends an error. `sql` is the text that the error's position refers to.

@@ -43,7 +43,7 @@ impl ClientConnection {
         let mut piece = Vec::new();
         let mut stopped = std::pin::pin!(self.session.wait_for_copy_stop(copy));
         loop {
-            let frame = match self.next_frame(Some(stopped.as_mut())).await? {
+            let frame = match self.next_frame(Some(stopped.as_mut()), false).await? {
                 ClientEvent::Frame(frame) => frame,
                 ClientEvent::Goodbye => return Err(Disconnect::Gone),
                 ClientEvent::Stopped(why) => return Ok(Err(why)),

@@ -1,15 +1,58 @@
 //! Rows to DataRow messages, written straight into the connection's buffer.
 
+use super::disconnect::ConnectionResult;
 use super::encoding::Encoding;
 use super::frontend::{WireFormat, WireFormats};
 use super::output::MessageWriter;
-use crate::session::{ColumnDesc, DeclaredTypes, column_type};
+use crate::session::{ColumnDesc, DeclaredTypes, Row, column_type};
 use postgres_protocol::message::backend::DATA_ROW_TAG;
 use quorate_exec::{UndecodedCell, UndecodedRows};
 use quorate_types::error::Result;
 use quorate_types::{Type, TypeContext, Value};
 
+/// The columns of a result, and how their values are written.
+pub(super) struct RowLayout<'a> {
+    pub(super) columns: &'a [ColumnDesc],
+    pub(super) declared: &'a DeclaredTypes,
+    pub(super) formats: &'a WireFormats,
+    pub(super) context: &'a TypeContext,
+}
+
 impl MessageWriter {
+    /// Appends rows until the buffer is full, and returns their number. The caller passes the rest to [`MessageWriter::send_batch`].
+    pub(super) fn buffer_rows(&mut self, rows: &[Row], layout: &RowLayout<'_>) -> Result<usize> {
+        for (index, row) in rows.iter().enumerate() {
+            self.data_row(row, layout.columns, layout.declared, layout.formats, layout.context);
+            self.take_row_error()?;
+            if self.is_full() {
+                return Ok(index + 1);
+            }
+        }
+        Ok(rows.len())
+    }
+
+    /// Sends a batch whose first `buffered` rows have filled the buffer. The batch is charged while it waits for the client.
+    #[crate::boxed]
+    pub(super) async fn send_batch(
+        &mut self,
+        rows: &[Row],
+        buffered: usize,
+        layout: &RowLayout<'_>,
+    ) -> ConnectionResult<Result<()>> {
+        let _charge = match self.charge_batch(rows.iter().flatten().map(Value::heap_size).sum()) {
+            Ok(charge) => charge,
+            Err(error) => return Ok(Err(error)),
+        };
+        let mut rest = &rows[buffered..];
+        while self.is_full() {
+            match self.flush_buffered_rows().await?.and_then(|()| self.buffer_rows(rest, layout)) {
+                Ok(count) => rest = &rest[count..],
+                Err(error) => return Ok(Err(error)),
+            }
+        }
+        Ok(Ok(()))
+    }
+
     /// One row. A row has as many values as there are `columns`.
     pub(super) fn data_row(
         &mut self,
@@ -25,8 +68,11 @@ impl MessageWriter {
             self.value(value, &column_type(column, declared, index), formats.get(index), ctx);
         }
         self.finish(at);
-        if self.untranslatable.is_some() {
-            self.buffer.truncate(at - 1);
+        if self.needs_charge() {
+            self.check_memory();
+        }
+        if self.row_error.is_some() {
+            self.discard_row(at - 1);
         }
     }
 
@@ -49,10 +95,13 @@ impl MessageWriter {
                         self.value(&value, &column_type(column, &None, index), formats.get(index), ctx)
                     }
                 }
-                self.check_row_encoding()
+                self.take_row_error()
             });
             self.finish(at);
-            written.inspect_err(|_| self.buffer.truncate(at - 1))?;
+            if self.needs_charge() {
+                self.check_memory();
+            }
+            written.and(self.take_row_error()).inspect_err(|_| self.discard_row(at - 1))?;
         }
         Ok(())
     }
@@ -62,7 +111,7 @@ impl MessageWriter {
         match format {
             WireFormat::Binary => {
                 if let Err(error) = self.encoding.encode_binary(value, ty, &mut self.buffer) {
-                    self.untranslatable = Some(error);
+                    self.row_error = Some(error);
                 }
             }
             WireFormat::Text => self.text_value(value, ty, ctx),
@@ -93,7 +142,7 @@ impl MessageWriter {
         let start = self.buffer.len();
         self.buffer.extend_from_slice(&[0; 4]);
         if let Err(error) = self.encoding.encode(text, &mut self.buffer) {
-            self.untranslatable = Some(error);
+            self.row_error = Some(error);
         }
         let length = (self.buffer.len() - start - 4) as u32;
         self.buffer[start..start + 4].copy_from_slice(&length.to_be_bytes());

@@ -14,10 +14,20 @@ use super::input::Frame;
 pub(super) use crate::sql::types::Encoding;
 use bytes::Bytes;
 
-/// The message with its texts in UTF-8. A malformed one is left unchanged, for its parser to refuse.
+/// An upper bound for the length of a body with its texts in UTF-8.
+pub(super) fn max_transcoded_bytes(encoding: Encoding, body: &[u8]) -> usize {
+    let more_per_character = match encoding {
+        Encoding::Utf8 => return body.len(),
+        Encoding::Latin1 => 1,
+        Encoding::Win1252 => 2,
+    };
+    body.len() + more_per_character * body.iter().filter(|byte| !byte.is_ascii()).count()
+}
+
+/// The message with its texts in UTF-8. A malformed one is left unchanged, for its parser to refuse, and so is a piece.
 pub(super) fn transcode_to_utf8(encoding: Encoding, frame: Frame) -> Frame {
     let texts = match frame.kind {
-        _ if encoding == Encoding::Utf8 => return frame,
+        _ if encoding == Encoding::Utf8 || frame.rest.is_some() => return frame,
         frontend::BIND_TAG => {
             return match transcode_bind(encoding, &frame.body) {
                 Some(body) => Frame { body: body.into(), ..frame },
@@ -31,14 +41,14 @@ pub(super) fn transcode_to_utf8(encoding: Encoding, frame: Frame) -> Frame {
     };
     let end = frame.body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(texts.wrapping_sub(1));
     let (head, rest) = frame.body.split_at(end.map_or(frame.body.len(), |(at, _)| at + 1));
-    let mut body = Vec::with_capacity(frame.body.len() * 2);
+    let mut body = Vec::with_capacity(max_transcoded_bytes(encoding, &frame.body));
     encoding.decode(head, &mut body);
     body.extend_from_slice(rest);
-    Frame { kind: frame.kind, body: Bytes::from(body) }
+    Frame { body: Bytes::from(body), ..frame }
 }
 
 fn transcode_bind(encoding: Encoding, body: &[u8]) -> Option<Vec<u8>> {
-    let mut out = Vec::with_capacity(body.len() * 2);
+    let mut out = Vec::with_capacity(max_transcoded_bytes(encoding, body));
     let names = body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(1)?.0 + 1;
     encoding.decode(&body[..names], &mut out);
     let (count, _) = body.get(names..)?.split_first_chunk()?;

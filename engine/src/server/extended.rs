@@ -6,12 +6,10 @@
 use super::backend::EmptyMessage;
 use super::connection::{ClientConnection, unknown_message_error};
 use super::disconnect::ConnectionResult;
-use super::frontend::{
-    self, BindMessage, DescribeTarget, ExecuteMessage, ParseMessage, WireFormat, WireFormats, protocol_violation_error,
-};
+use super::encode::RowLayout;
+use super::frontend::{self, BindMessage, DescribeTarget, ExecuteMessage, ParseMessage, WireFormat, WireFormats};
 use super::input::Frame;
-use super::params;
-use super::portal::{Portal, ProtocolStatement, is_blank};
+use super::portal::{ProtocolStatement, is_blank};
 use super::simple::StatementEffects;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{
@@ -19,7 +17,7 @@ use crate::session::{
 };
 use futures::future::Either;
 use quorate_planner::parser::FetchDirection;
-use quorate_types::{Type, TypeContext, Value, oid};
+use quorate_types::{Type, Value, oid};
 use std::sync::Arc;
 
 /// Rows that are taken from a session at once when the client wants all of them.
@@ -68,7 +66,7 @@ impl ClientConnection {
             // The unnamed statement is dropped even if the new one fails.
             self.names.remove_statement("");
         }
-        let statement = if is_blank(sql) {
+        let mut statement = if is_blank(sql) {
             ProtocolStatement::empty()
         } else {
             let mut declared = Vec::with_capacity(types.len());
@@ -83,6 +81,11 @@ impl ClientConnection {
             }
             ProtocolStatement::new(prepared)
         };
+        // The session charges only the statements that it keeps: those that have a name and are not blank.
+        let is_unkept = name.is_empty() || statement.prepared.is_none();
+        if is_unkept && (!name.is_empty() || self.message_charge.is_some()) {
+            statement.charge(name, &self.session)?;
+        }
         self.names.add_statement(name, statement)?;
         self.send_empty_message(EmptyMessage::ParseComplete);
         Ok(())
@@ -98,7 +101,7 @@ impl ClientConnection {
         if statement.prepared.as_ref().is_some_and(|prepared| self.session.needs_revalidation(prepared)) {
             return false;
         }
-        let Ok(portal) = self.create_portal("", &bind, statement) else { return false };
+        let Ok(portal) = self.create_portal(&bind, statement) else { return false };
         self.names.add_portal("", portal);
         self.send_empty_message(EmptyMessage::BindComplete);
         true
@@ -119,45 +122,24 @@ impl ClientConnection {
         {
             self.session.revalidate(prepared).await?;
         }
-        let mut portal = match self.create_portal(bind.portal, &bind, statement.clone()) {
+        let mut portal = match self.create_portal(&bind, statement.clone()) {
             // The label of an enum may be newer than the catalog that this node has read.
             Err(_) if statement.prepared.as_ref().is_some_and(|it| it.parameters.iter().any(Type::has_named)) => {
                 self.session.refresh_catalog().await?;
-                self.create_portal(bind.portal, &bind, statement)?
+                self.create_portal(&bind, statement)?
             }
             other => other?,
         };
-        if let (false, CursorProgress::Bound(params)) = (bind.portal.is_empty(), &mut portal.progress) {
-            self.session.open_portal(bind.portal, portal.statement.prepared.clone(), std::mem::take(params))?;
+        if !bind.portal.is_empty() {
+            portal.open_in_session(bind.portal, &mut self.session)?;
+        } else if let Some(charge) = self.message_charge.take() {
+            portal.memory.get_or_insert_default().message = Some(charge);
         }
         if let Some(old) = self.names.add_portal(bind.portal, portal) {
             self.close_portal(old.progress).await;
         }
         self.send_empty_message(EmptyMessage::BindComplete);
         Ok(())
-    }
-
-    fn create_portal(
-        &mut self,
-        name: &str,
-        bind: &BindMessage<'_>,
-        statement: Arc<ProtocolStatement>,
-    ) -> Result<Portal> {
-        let own = statement.params_need_context.then(|| self.session.type_context());
-        let context = own.as_ref().unwrap_or(&self.plain);
-        let prepared = statement.prepared.as_ref();
-        let types = prepared.map(|prepared| self.session.parameter_types(prepared)).unwrap_or_default();
-        let values =
-            params::decode(bind, &types, self.output.encoding, context, std::mem::take(&mut self.spare_params))?;
-        if let Some(columns) = prepared.and_then(|prepared| prepared.columns.as_ref()).map(|columns| columns.len())
-            && let Some(formats) = bind.result_formats.explicit_count()
-            && formats != columns
-        {
-            let message = format!("bind message has {formats} result formats but query has {columns} columns");
-            return Err(protocol_violation_error(message));
-        }
-        tracing::trace!(portal = name, "bound");
-        Ok(Portal { statement, formats: bind.result_formats.clone(), progress: CursorProgress::Bound(values) })
     }
 
     /// Describe. If it fails, it has written nothing.
@@ -243,6 +225,7 @@ impl ClientConnection {
             Err(error) => Err(error.into()),
         };
         self.session.end_shared_statement();
+        self.names.release_finished_parameters();
         Ok(outcome)
     }
 
@@ -428,17 +411,14 @@ impl ClientConnection {
                 Err(error) => return Ok(Err(error)),
             };
             sent += fetch.rows.len();
-            let context: &TypeContext = own.as_ref().unwrap_or(&self.plain);
-            for row in &fetch.rows {
-                self.output.data_row(row, &columns, &execution.declared, rows.formats, context);
-                if let Err(error) = self.output.check_row_encoding() {
-                    return Ok(Err(error));
-                }
-                if self.output.is_full()
-                    && let Err(error) = self.output.flush_buffered_rows().await?
-                {
-                    return Ok(Err(error));
-                }
+            let context = own.as_ref().unwrap_or(&self.plain);
+            let layout = RowLayout { columns: &columns, declared: &execution.declared, formats: rows.formats, context };
+            let written = match self.output.buffer_rows(&fetch.rows, &layout) {
+                Ok(buffered) if self.output.is_full() => self.output.send_batch(&fetch.rows, buffered, &layout).await?,
+                buffered => buffered.map(drop),
+            };
+            if let Err(error) = written {
+                return Ok(Err(error));
             }
             self.session.recycle_rows(fetch.rows);
             if fetch.done || sent == rows.max_rows && rows.max_rows > 0 {

@@ -130,6 +130,13 @@ pub(super) fn bind(body: &[u8]) -> Result<BindMessage<'_>> {
     reader.expect_end(BindMessage { portal, statement, param_formats, params, result_formats })
 }
 
+/// The statement that a Bind names, from the beginning of its body.
+pub(super) fn parse_bound_statement_name(body: &[u8]) -> Result<&str> {
+    let mut reader = MessageBodyReader(body);
+    let _portal = reader.string()?;
+    reader.string()
+}
+
 pub(super) fn parse_describe_target(body: &[u8]) -> Result<DescribeTarget<'_>> {
     let mut reader = MessageBodyReader(body);
     let kind = reader.u8()?;

@@ -10,6 +10,7 @@ use super::frontend::{self, FunctionCall, protocol_violation_error};
 use super::params;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ExecuteMode, TransactionStatus, column_type, failed_transaction_error};
+use quorate_types::budget::ListBuilder;
 use quorate_types::{Type, Value};
 
 const FUNCTION_CALL_RESPONSE_TAG: u8 = b'V';
@@ -50,7 +51,8 @@ impl ClientConnection {
         let values = values.map(|(place, (bytes, ty))| {
             params::value(*bytes, call.formats.get(place), ty, self.output.encoding, &context)
         });
-        let values = values.collect::<Result<Vec<Value>>>()?;
+        // The message is small, but its values need not be.
+        let (values, _budget) = self.session.run_interruptible(|| ListBuilder::collect(values))?.into_parts();
         let mut execution = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await?;
         let mut rows = self.session.fetch(&mut execution, 2).await?.rows;
         let columns = execution.columns().cloned().unwrap_or_default();

@@ -7,17 +7,25 @@
 //!  portal       Bind      (an error)                Close; as a cursor                  shared with DECLARE
 //!    unnamed    Bind      the next Bind             the next simple query
 //! ```
+//! The unnamed portal holds the charge for its parameters until its statement has ended. The session charges named statements
+//! and the parameters of named portals, and this module the rest of them.
 
 use super::encode::needs_type_context;
 use super::encoding::Encoding;
 use super::frontend::WireFormats;
+use super::params;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{CursorProgress, Prepared, Session};
 use ahash::AHashMap;
 use parking_lot::Mutex;
+use quorate_exec::{MemoryCharge, TransitCharge};
 use quorate_types::Type;
+use quorate_types::budget::ValueBudget;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
+
+/// The bytes of a statement beside its name and text, with its entry in the map.
+const STATEMENT_OVERHEAD_BYTES: usize = 2 * size_of::<ProtocolStatement>();
 
 /// A statement made by Parse.
 #[derive(Debug)]
@@ -26,12 +34,16 @@ pub(super) struct ProtocolStatement {
     pub(super) prepared: Option<Arc<Prepared>>,
     /// Whether reading its parameters depends on the session.
     pub(super) params_need_context: bool,
+    /// Whether its parameters can take many times the bytes of their message.
+    pub(super) params_may_expand: bool,
     /// Whether writing its rows depends on the session.
     pub(super) rows_need_context: bool,
     /// The last encoded RowDescription, kept because drivers ask for it before each Execute. The mutex is never contended.
     pub(super) description: Mutex<Option<EncodedDescription>>,
     /// The statement that opens its query as a cursor, once a portal has needed that.
     pub(super) declaration: OnceLock<Arc<Prepared>>,
+    /// The charge for a statement that the session does not keep.
+    pub(super) memory: Option<Box<MemoryCharge>>,
 }
 
 /// An encoded RowDescription, with all that it depends on besides its statement.
@@ -48,6 +60,8 @@ impl ProtocolStatement {
         ProtocolStatement {
             prepared: None,
             params_need_context: false,
+            params_may_expand: false,
+            memory: None,
             rows_need_context: false,
             description: Mutex::default(),
             declaration: OnceLock::new(),
@@ -61,6 +75,8 @@ impl ProtocolStatement {
                 .parameters
                 .iter()
                 .any(|ty| needs_type_context(ty) || *ty == Type::Timestamp(None)),
+            params_may_expand: params::may_expand(&prepared.parameters),
+            memory: None,
             rows_need_context: prepared.declared.is_some()
                 || prepared
                     .columns
@@ -72,6 +88,15 @@ impl ProtocolStatement {
             declaration: OnceLock::new(),
         }
     }
+
+    /// Charges its name and text to the session for as long as it lives.
+    pub(super) fn charge(&mut self, name: &str, session: &Session) -> Result<()> {
+        let text_bytes = self.prepared.as_ref().map_or(0, |prepared| prepared.sql.len());
+        let mut memory = session.memory().reserve("prepared statements");
+        memory.grow(STATEMENT_OVERHEAD_BYTES + name.len() + text_bytes)?;
+        self.memory = Some(Box::new(memory));
+        Ok(())
+    }
 }
 
 /// A portal made by Bind.
@@ -81,6 +106,34 @@ pub(super) struct Portal {
     pub(super) formats: WireFormats,
     /// The progress of the unnamed portal; the session keeps that of named ones.
     pub(super) progress: CursorProgress,
+    /// `None` for an unnamed portal with small parameters.
+    pub(super) memory: Option<Box<PortalMemory>>,
+}
+
+/// The charges that end with a portal.
+#[derive(Debug, Default)]
+pub(super) struct PortalMemory {
+    /// For the unnamed portal: the charge of its Bind, if that was long.
+    pub(super) message: Option<TransitCharge>,
+    /// For the unnamed portal: parameters that are larger than their bytes.
+    pub(super) _values: ValueBudget,
+    /// For a named portal: its entry here and its statement, which both stay after a CLOSE of either in SQL.
+    pub(super) entry: Option<MemoryCharge>,
+}
+
+impl Portal {
+    /// Passes the parameters of a named portal to the session, which keeps its progress.
+    pub(super) fn open_in_session(&mut self, name: &str, session: &mut Session) -> Result<()> {
+        let CursorProgress::Bound(params) = &mut self.progress else { return Ok(()) };
+        let prepared = self.statement.prepared.clone();
+        let statement_bytes = prepared.as_ref().map_or(0, |prepared| prepared.uncharged_bytes());
+        let format_bytes = self.formats.explicit_count().unwrap_or(0);
+        let mut entry = session.memory().reserve("cursors");
+        entry.grow(STATEMENT_OVERHEAD_BYTES + size_of::<Portal>() + name.len() + format_bytes + statement_bytes)?;
+        session.open_portal(name, prepared, std::mem::take(params))?;
+        self.memory.get_or_insert_default().entry = Some(entry);
+        Ok(())
+    }
 }
 
 /// A portal that has not ended.
@@ -149,7 +202,7 @@ impl PreparedObjects {
     /// A portal with its progress. The session keeps that of a named one, and SQL may have ended it.
     pub(super) fn portal<'a>(&'a mut self, name: &str, session: &'a mut Session) -> Result<OpenPortal<'a>> {
         let portal = if name.is_empty() { self.unnamed.as_mut() } else { self.portals.get_mut(name) };
-        let open = portal.and_then(|Portal { statement, formats, progress }| {
+        let open = portal.and_then(|Portal { statement, formats, progress, .. }| {
             let progress = if name.is_empty() { progress } else { session.portal_progress(name)? };
             Some(OpenPortal { statement, formats, progress })
         });
@@ -163,6 +216,16 @@ impl PreparedObjects {
     /// Whether a named portal has just been bound, and must be started before the unnamed one is used.
     pub(super) fn has_just_bound_named(&self) -> bool {
         self.just_bound.as_ref().is_some_and(|name| !name.is_empty())
+    }
+
+    /// Releases the charge for the parameters of the unnamed portal, if its statement has ended.
+    pub(super) fn release_finished_parameters(&mut self) {
+        if let Some(portal) = &mut self.unnamed
+            && portal.memory.is_some()
+            && matches!(portal.progress, CursorProgress::Done(_) | CursorProgress::Taken)
+        {
+            portal.memory = None;
+        }
     }
 
     pub(super) fn has_named_portals(&self) -> bool {

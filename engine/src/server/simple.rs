@@ -3,6 +3,7 @@
 use super::backend::{EmptyMessage, ErrorSeverity};
 use super::connection::ClientConnection;
 use super::disconnect::{ConnectionResult, Disconnect};
+use super::encode::RowLayout;
 use super::frontend::{self, WireFormat, WireFormats};
 use super::output::MessageWriter;
 use super::replication::is_command;
@@ -166,13 +167,16 @@ impl ResultSink for MessageSink<'_> {
         let Some(columns) = self.columns.clone() else {
             return Err(Error::internal("rows came before their columns"));
         };
-        for row in rows {
-            self.output.data_row(&row, &columns, &self.declared, &ALL_TEXT_FORMATS, &self.context);
-            self.output.take_row_error()?;
-            if self.output.is_full() {
-                let flow = self.output.flush_buffered_rows().await;
-                self.check(flow)??;
-            }
+        let layout = RowLayout {
+            columns: &columns,
+            declared: &self.declared,
+            formats: &ALL_TEXT_FORMATS,
+            context: &self.context,
+        };
+        let buffered = self.output.buffer_rows(&rows, &layout)?;
+        if self.output.is_full() {
+            let flow = self.output.send_batch(&rows, buffered, &layout).await;
+            self.check(flow)??;
         }
         Ok(())
     }

@@ -129,9 +129,25 @@ impl CancelHandle {
         self.inner.has_committed.store(has_committed, Ordering::Relaxed);
     }
 
+    /// Whether the running statement has committed changes.
+    pub(crate) fn has_committed(&self) -> bool {
+        self.inner.has_committed.load(Ordering::Relaxed)
+    }
+
+    /// Waits until the session must end, even if it is idle.
+    pub(crate) async fn wait_for_expulsion(&self) {
+        loop {
+            let wake = self.inner.wake.notified();
+            if self.inner.expelled.load(Ordering::Acquire) {
+                return;
+            }
+            wake.await;
+        }
+    }
+
     /// Fails if no more rows of the running statement are to be sent.
     pub(crate) fn check_may_send_rows(&self) -> Result<(), Error> {
-        if self.inner.has_committed.load(Ordering::Relaxed) {
+        if self.has_committed() {
             return Ok(());
         }
         if self.is_requested() {
@@ -171,16 +187,10 @@ impl Session {
     pub(crate) fn wait_for_end_reason(&self) -> impl Future<Output = ()> + use<> {
         let (cancel, keeper) = (self.cancel.clone(), self.state.keeper.clone());
         async move {
-            loop {
-                let wake = cancel.inner.wake.notified();
-                if cancel.inner.expelled.load(Ordering::Acquire) {
-                    return;
-                }
-                tokio::select! {
-                    biased;
-                    () = wake => {}
-                    () = keeper.await_lost() => return,
-                }
+            tokio::select! {
+                biased;
+                () = cancel.wait_for_expulsion() => {}
+                () = keeper.await_lost() => {}
             }
         }
     }

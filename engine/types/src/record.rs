@@ -1,5 +1,6 @@
 //! Rows as values: reading the text form `(1,"a b",)`, and casting field by field.
 
+use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
 use crate::{CastKind, RowType, Type, TypeContext, Value, can_cast, cast};
 
@@ -10,6 +11,7 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
             .with_detail(detail)
     };
     let mut rest = text.trim_ascii_start().strip_prefix('(').ok_or_else(|| malformed("Missing left parenthesis."))?;
+    let mut budget = ValueBudget::default();
     let mut values = Vec::with_capacity(row.fields.len());
     for (_, ty) in &row.fields {
         if !values.is_empty() {
@@ -21,7 +23,9 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
         }
         let (field, after) =
             parse_field_text(rest, &[',', ')']).ok_or_else(|| malformed("Unexpected end of input."))?;
-        values.push(Value::parse(&field, ty, ctx)?);
+        let value = Value::parse(&field, ty, ctx)?;
+        budget.grow(value.heap_size())?;
+        values.push(value);
         rest = after;
     }
     rest = rest.strip_prefix(')').ok_or_else(|| malformed("Too many columns."))?;

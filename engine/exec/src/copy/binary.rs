@@ -7,8 +7,9 @@
 //! ```
 //! Invariant: at most the unfinished row is buffered, and it is bounded by `MAX_LINE_BYTES`.
 
-use super::{MAX_LINE_BYTES, bad_format_error};
+use super::{MAX_LINE_BYTES, bad_format_error, discard_prefix};
 use crate::Row;
+use quorate_types::budget::ValueBudget;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Encoding, Type, Value};
 
@@ -77,6 +78,8 @@ impl RowDecoder {
     pub fn feed(&mut self, data: &[u8], mut out: impl FnMut(u64, Row)) -> Result<()> {
         let mut buffer = std::mem::take(&mut self.buffer);
         buffer.extend_from_slice(data);
+        // A short row can stand for large values, and the caller sees their size only after the whole chunk.
+        let mut budget = ValueBudget::default();
         let mut rest = buffer.as_slice();
         while !rest.is_empty() {
             let mut reader = Reader(rest);
@@ -84,7 +87,7 @@ impl RowDecoder {
                 DecoderStage::Header => {
                     read_header(&mut reader).map(|read| read.map(|()| self.stage = DecoderStage::Rows))
                 }
-                DecoderStage::Rows => self.decode_row(&mut reader, &mut out),
+                DecoderStage::Rows => self.decode_row(&mut reader, &mut budget, &mut out),
                 DecoderStage::Ended => {
                     Some(Err(self.add_error_context(bad_format_error("received copy data after EOF marker"))))
                 }
@@ -99,9 +102,14 @@ impl RowDecoder {
             );
         }
         let used = buffer.len() - rest.len();
-        buffer.drain(..used);
+        discard_prefix(&mut buffer, used);
         self.buffer = buffer;
         Ok(())
+    }
+
+    /// The bytes of the unfinished row.
+    pub fn buffered_bytes(&self) -> usize {
+        self.buffer.len()
     }
 
     /// Ends the input. As in PostgreSQL, the trailer may be missing.
@@ -113,7 +121,12 @@ impl RowDecoder {
         }
     }
 
-    fn decode_row(&mut self, reader: &mut Reader<'_>, out: &mut impl FnMut(u64, Row)) -> Option<Result<()>> {
+    fn decode_row(
+        &mut self,
+        reader: &mut Reader<'_>,
+        budget: &mut ValueBudget,
+        out: &mut impl FnMut(u64, Row),
+    ) -> Option<Result<()>> {
         let (count, expected) = (reader.read_i16()?, self.columns.len());
         if count == -1 {
             self.stage = DecoderStage::Ended;
@@ -133,12 +146,13 @@ impl RowDecoder {
             });
         }
         self.number += 1;
-        Some(self.decode_values(&fields).map(|row| out(self.number, row)))
+        Some(self.decode_values(&fields, budget).map(|row| out(self.number, row)))
     }
 
-    fn decode_values(&self, fields: &[Option<&[u8]>]) -> Result<Row> {
+    fn decode_values(&self, fields: &[Option<&[u8]>], budget: &mut ValueBudget) -> Result<Row> {
         let value = |(field, (name, ty)): (&Option<&[u8]>, &(String, Type))| {
             let value = field.map_or(Ok(Value::Null), |bytes| self.encoding.decode_binary(bytes, ty));
+            let value = value.and_then(|value| budget.grow(value.heap_size()).map(|()| value));
             value.map_err(|error| {
                 error.with_context(format!("COPY {}, line {}, column {name}", self.table, self.number))
             })

@@ -1,7 +1,7 @@
 //! COPY's CSV layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{CopyFields, Layout, bad_format_error, decode_field_text};
+use super::{CopyFields, Layout, bad_format_error, decode_field_text, push_field};
 use quorate_types::error::Error;
 
 /// Cuts a line (whose quoted newlines are inside) into fields.
@@ -27,7 +27,7 @@ pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
             quoted = true;
             was_quoted = true;
         } else if byte == layout.delimiter {
-            fields.push(finish(std::mem::take(&mut field), std::mem::take(&mut was_quoted), layout)?);
+            push_field(&mut fields, finish(std::mem::take(&mut field), std::mem::take(&mut was_quoted), layout)?)?;
         } else {
             field.push(byte);
         }

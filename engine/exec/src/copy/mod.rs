@@ -22,6 +22,10 @@ use quorate_types::error::{Error, SqlState};
 
 /// Longest line that COPY takes.
 const MAX_LINE_BYTES: usize = 64 << 20;
+/// The fields of a line beyond which it is not split. No table has as many columns, and an empty field takes 24 times its byte.
+const MAX_LINE_FIELDS: usize = 1 << 16;
+/// A buffer keeps this much room after a long line.
+const MAX_RETAINED_BUFFER_BYTES: usize = 256 << 10;
 /// Characters of the data that a message shows.
 const MAX_ERROR_EXCERPT_CHARS: usize = 100;
 
@@ -86,6 +90,11 @@ impl CopyDecoder {
         Ok(())
     }
 
+    /// The bytes of the unfinished line.
+    pub fn buffered_bytes(&self) -> usize {
+        self.buffer.len()
+    }
+
     /// Ends the input. The last line may lack its newline.
     pub fn finish(&mut self, out: &mut Vec<CopyLine>) -> Result<(), Error> {
         self.take(&[], true, out)?;
@@ -130,7 +139,7 @@ impl CopyDecoder {
         }
         self.scanned -= start;
         self.buffer = buffer;
-        self.buffer.drain(..start);
+        discard_prefix(&mut self.buffer, start);
         Ok(())
     }
 
@@ -176,7 +185,7 @@ impl CopyDecoder {
             return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
         }
         if fields.len() > self.names.len() {
-            return Err(bad_format_error("extra data after last expected column"));
+            return Err(extra_data_error());
         }
         for (at, field) in fields.iter_mut().enumerate() {
             if field.is_none() && self.never_null[at] {
@@ -279,6 +288,27 @@ pub fn encode_line(
 
 fn bad_format_error(message: &'static str) -> Error {
     Error::new(SqlState::BAD_COPY_FILE_FORMAT, message)
+}
+
+fn extra_data_error() -> Error {
+    bad_format_error("extra data after last expected column")
+}
+
+/// Appends a field that another follows.
+fn push_field(fields: &mut CopyFields, field: Option<String>) -> Result<(), Error> {
+    if fields.len() >= MAX_LINE_FIELDS {
+        return Err(extra_data_error());
+    }
+    fields.push(field);
+    Ok(())
+}
+
+/// Removes the bytes of finished lines from a buffer, and frees the room that a long one has taken.
+fn discard_prefix(buffer: &mut Vec<u8>, length: usize) {
+    if length > 0 {
+        buffer.drain(..length);
+        buffer.shrink_to(MAX_RETAINED_BUFFER_BYTES);
+    }
 }
 
 /// The text of a field's bytes.

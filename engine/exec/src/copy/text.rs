@@ -1,7 +1,7 @@
 //! COPY's text layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{CopyFields, Layout, decode_field_text};
+use super::{CopyFields, Layout, decode_field_text, push_field};
 use quorate_types::error::Error;
 
 /// Cuts a line into fields.
@@ -13,7 +13,7 @@ pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
         match line[at] {
             b'\\' => at += 2,
             byte if byte == layout.delimiter => {
-                fields.push(parse_field(&line[start..at], layout)?);
+                push_field(&mut fields, parse_field(&line[start..at], layout)?)?;
                 at += 1;
                 start = at;
             }

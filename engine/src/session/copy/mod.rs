@@ -1,16 +1,18 @@
 //! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table. `out.rs` has COPY TO STDOUT, and
-//! `apply.rs` the changes of a subscription.
+//! `apply.rs` the changes of a subscription. `memory.rs` charges the data that wait.
 
 pub(super) mod apply;
+mod memory;
 pub(super) mod out;
 
-use super::cancel::run_with_cancel_and_timeout;
+use super::cancel::{run_with_cancel_and_timeout, with_cancel_reason};
 use super::statement::execution::ExecuteMode;
 use super::transaction::block::TransactionBlock;
 use super::{CommandTag, CopyFormat, ResultSink, Session};
 use crate::error::{Error, SqlState};
 use crate::sql::types::Value;
 use futures::future::BoxFuture;
+use memory::CopyMemory;
 use quorate_exec::copy::binary::RowDecoder;
 use quorate_exec::copy::{CopyDecoder, CopyLine, Layout};
 use quorate_exec::monitor::{ProgressCommand, ProgressTracker};
@@ -20,7 +22,9 @@ use quorate_planner::parser::Script;
 use quorate_planner::plan::{CopyFrom, PlanBody};
 use quorate_txn::{Transaction, WriteMark};
 use quorate_types::Encoding;
-use quorate_types::interrupt::query_canceled_error;
+use quorate_types::budget::ValueBudget;
+use quorate_types::interrupt::{Interrupt, query_canceled_error};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,12 +32,35 @@ use std::time::Duration;
 const BATCH_ROWS: usize = 1_000;
 /// Bytes of data after which fewer rows are written.
 const BATCH_BYTES: usize = 2 << 20;
+/// Bytes of data that are decoded at a time. Short lines take a hundred times their length as rows.
+const PIECE_BYTES: usize = 16 << 10;
+
+/// The pending rows that one call writes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RowsToWrite {
+    FullBatches,
+    Pending,
+    /// All of them, and no more follow.
+    Last,
+}
 
 /// One row of the data.
 enum CopyInputRow {
     Line(CopyLine),
     /// A row in binary format, with its number.
     Row(u64, Vec<Value>),
+}
+
+impl CopyInputRow {
+    /// The memory that it takes, roughly.
+    fn size(&self) -> usize {
+        let field_size = |field: &Option<String>| size_of_val(field) + field.as_ref().map_or(0, String::len);
+        size_of::<CopyInputRow>()
+            + match self {
+                CopyInputRow::Line(line) => line.fields.iter().map(field_size).sum::<usize>(),
+                CopyInputRow::Row(_, row) => row.iter().map(Value::size).sum(),
+            }
+    }
 }
 
 /// A COPY FROM STDIN in progress.
@@ -43,9 +70,10 @@ pub struct CopyIn {
     inserter: Inserter,
     tracker: ProgressTracker,
     binary: Option<RowDecoder>,
-    pending: Vec<CopyInputRow>,
-    /// The bytes of data since rows were last written.
-    received: usize,
+    pending: VecDeque<CopyInputRow>,
+    /// The memory of the pending rows.
+    pending_bytes: usize,
+    memory: CopyMemory,
     mode: ExecuteMode,
     serial: u64,
     /// The rest of `statement_timeout` for the remaining work; the client's own time does not count.
@@ -107,26 +135,45 @@ impl CopyIn {
 
     /// Decodes data into pending rows; `None` means that the data are complete.
     fn decode(&mut self, data: Option<&[u8]>) -> Result<(), Error> {
+        let known = self.pending.len();
         let mut lines = Vec::new();
         match (&mut self.binary, data) {
             (Some(binary), Some(data)) => {
-                binary.feed(data, |number, row| self.pending.push(CopyInputRow::Row(number, row)))?
+                binary.feed(data, |number, row| self.pending.push_back(CopyInputRow::Row(number, row)))?
             }
             (Some(binary), None) => binary.finish()?,
             (None, Some(data)) => self.decoder.feed(data, &mut lines)?,
             (None, None) => self.decoder.finish(&mut lines)?,
         }
         self.pending.extend(lines.into_iter().map(CopyInputRow::Line));
+        self.pending_bytes += self.pending.range(known..).map(CopyInputRow::size).sum::<usize>();
         Ok(())
     }
 
-    /// The values of a line.
-    fn parse_line_values(&self, copy: &CopyFrom, line: &CopyLine) -> Result<Vec<Value>, Error> {
+    /// The bytes of the line or row that has not arrived in full.
+    fn unfinished_bytes(&self) -> usize {
+        self.binary.as_ref().map_or(self.decoder.buffered_bytes(), RowDecoder::buffered_bytes)
+    }
+
+    fn pop_pending(&mut self) -> Option<CopyInputRow> {
+        let row = self.pending.pop_front()?;
+        self.pending_bytes -= row.size();
+        Some(row)
+    }
+
+    /// The values of a line. They may be far larger than their text, so `budget` is charged for each.
+    fn parse_line_values(
+        &self,
+        copy: &CopyFrom,
+        line: &CopyLine,
+        budget: &mut ValueBudget,
+    ) -> Result<Vec<Value>, Error> {
         let types = &self.run.env().types;
         let mut values = Vec::with_capacity(line.fields.len());
         for (at, (field, ty)) in line.fields.iter().zip(&copy.fields).enumerate() {
             values.push(match field {
                 Some(text) => Value::parse(text, ty, types)
+                    .and_then(|value| budget.grow(value.size()).map(|()| value))
                     .map_err(|error| self.decoder.add_field_context(error, line.number, at, Some(text)))?,
                 None => Value::Null,
             });
@@ -145,8 +192,9 @@ impl Session {
             inserter: Inserter::new(run.program().target.clone()?),
             tracker: self.state.activity.track_progress(ProgressCommand::CopyFrom, copy.insert.table.id.0),
             run,
-            pending: Vec::new(),
-            received: 0,
+            pending: VecDeque::new(),
+            pending_bytes: 0,
+            memory: CopyMemory::new(&self.memory, self.gateway.memory.limit_bytes()),
             mode,
             serial: self.serial,
             left,
@@ -182,22 +230,44 @@ impl Session {
     /// Takes any piece of the data of a COPY; lines may be cut anywhere.
     #[crate::boxed]
     pub async fn copy_data(&mut self, copy: &mut CopyIn, data: &[u8]) -> Result<(), Error> {
-        copy.decode(Some(data))?;
-        copy.received += data.len();
-        copy.tracker.update(|progress| progress.bytes += data.len() as u64);
-        let is_due = copy.pending.len() >= BATCH_ROWS || copy.received >= BATCH_BYTES;
-        if is_due { self.copy_rows(copy, false).await } else { Ok(()) }
+        for piece in data.chunks(PIECE_BYTES) {
+            self.copy_piece(copy, piece).await?;
+        }
+        Ok(())
     }
 
-    /// Inserts the pending rows, and at the `end` all of them, unless the COPY is cancelled or takes too long.
-    async fn copy_rows(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
+    async fn copy_piece(&mut self, copy: &mut CopyIn, piece: &[u8]) -> Result<(), Error> {
+        // Binary values are decoded here, so they need the session's account. The deadline applies when rows are written.
+        let interrupt = Interrupt::new(self.gateway.runtime.clock(), self.cancel.signals(), None);
+        interrupt.watch_sync(|| copy.decode(Some(piece))).map_err(|error| with_cancel_reason(error, &self.cancel))?;
+        copy.tracker.update(|progress| progress.bytes += piece.len() as u64);
+
+        // Write the rows that are due, or that have no memory to wait in.
+        if copy.pending_bytes >= BATCH_BYTES || !copy.memory.try_grow_batch(copy.pending_bytes) {
+            self.copy_rows(copy, RowsToWrite::Pending).await?;
+        } else if copy.pending.len() >= BATCH_ROWS {
+            self.copy_rows(copy, RowsToWrite::FullBatches).await?;
+        }
+
+        // Charge the line that remains.
+        let length = copy.unfinished_bytes();
+        if copy.memory.must_wait_for_line(length) {
+            let runtime = &self.gateway.runtime;
+            let waiting = std::pin::pin!(copy.memory.wait_for_line(length, runtime));
+            run_with_cancel_and_timeout(&self.cancel, runtime, &mut copy.left, waiting).await?;
+        }
+        copy.memory.resize_line(length)
+    }
+
+    /// Inserts pending rows, unless the COPY is cancelled or takes too long.
+    async fn copy_rows(&mut self, copy: &mut CopyIn, rows: RowsToWrite) -> Result<(), Error> {
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.left);
         let inserted = {
-            let inserting = std::pin::pin!(self.copy_batches(copy, end));
+            let inserting = std::pin::pin!(self.copy_batches(copy, rows));
             run_with_cancel_and_timeout(&cancel, &runtime, &mut left, inserting).await
         };
         copy.left = left;
-        if end || inserted.is_err() {
+        if rows == RowsToWrite::Last || inserted.is_err() {
             if inserted.is_err() {
                 copy.run.env_mut().effects.get_mut().nested = Default::default();
             }
@@ -206,12 +276,15 @@ impl Session {
         inserted
     }
 
-    async fn copy_batches(&mut self, copy: &mut CopyIn, end: bool) -> Result<(), Error> {
-        let takes_all = end || std::mem::take(&mut copy.received) >= BATCH_BYTES;
-        while copy.pending.len() >= if takes_all { 1 } else { BATCH_ROWS } {
+    async fn copy_batches(&mut self, copy: &mut CopyIn, rows: RowsToWrite) -> Result<(), Error> {
+        // Binary values may be far larger than the piece that has brought them.
+        let _oversize = copy.memory.charge_excess(copy.pending_bytes)?;
+        let least = if rows == RowsToWrite::FullBatches { BATCH_ROWS } else { 1 };
+        while copy.pending.len() >= least {
             self.copy_batch(copy).await?;
         }
-        if end {
+        copy.memory.release_batch();
+        if rows == RowsToWrite::Last {
             let txn = copy.txn(&mut self.block, self.serial)?;
             let mut context = copy.run.context(txn, &self.gateway.client);
             quorate_exec::finish_copy(&mut context).await?;
@@ -226,13 +299,18 @@ impl Session {
         let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
         quorate_exec::begin_copy(&mut copy.run.context(txn, &self.gateway.client)).await?;
         let count = copy.pending.len().min(if Inserter::needs_row_by_row(&program) { 1 } else { BATCH_ROWS });
-        let mut inputs: Vec<CopyInputRow> = copy.pending.drain(..count).collect();
-        // The line of each row: WHERE may leave some out.
-        let (mut rows, mut origins) = (Vec::with_capacity(count), Vec::with_capacity(count));
-        for input in &mut inputs {
-            let (values, origin) = match input {
-                CopyInputRow::Line(line) => (copy.parse_line_values(plan, line)?, (line.number, Some(&line.fields))),
-                CopyInputRow::Row(number, row) => (std::mem::take(row), (*number, None)),
+        let mut rows = Vec::with_capacity(count);
+        // The number and the fields of each line, and the line of each row: WHERE may leave some out.
+        let mut lines = Vec::with_capacity(count);
+        let mut origins = Vec::with_capacity(count);
+        let mut value_bytes = 0;
+        while let Some(input) = copy.pop_pending() {
+            let mut budget = ValueBudget::default();
+            let (values, line) = match input {
+                CopyInputRow::Line(line) => {
+                    (copy.parse_line_values(plan, &line, &mut budget)?, (line.number, Some(line.fields)))
+                }
+                CopyInputRow::Row(number, row) => (row, (number, None)),
             };
             copy.run.set_params(values);
             let mut context = copy.run.context(txn, &self.gateway.client);
@@ -241,22 +319,30 @@ impl Session {
                 ProgramOp::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
                 _ => rows.extend(context.collect(&source).await?),
             }
-            origins.resize(rows.len(), origin);
+            origins.resize(rows.len(), lines.len());
+            lines.push(line);
+            // Values that are much larger than their lines end the batch early.
+            value_bytes += budget.used();
+            if lines.len() == count || value_bytes >= 2 * BATCH_BYTES || !copy.memory.try_grow_batch(value_bytes) {
+                break;
+            }
         }
-        let excluded = count.saturating_sub(rows.len()) as u64;
+        let excluded = lines.len().saturating_sub(rows.len()) as u64;
+        // The last row may have taken the batch far beyond its charge.
+        let _oversize = copy.memory.charge_excess(value_bytes)?;
         let mut context = copy.run.context(txn, &self.gateway.client);
         let inserted = copy.inserter.insert_boxed(&mut context, &plan.insert, rows).await;
         copy.tracker.update(|progress| {
             (progress.rows, progress.excluded) = (copy.inserter.count, progress.excluded + excluded)
         });
         inserted.map_err(|error| {
-            let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
+            let Some((number, fields)) = origins.get(copy.inserter.place).map(|at| &lines[*at]) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
                 SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => {
-                    copy.decoder.add_line_context(error, number, fields)
+                    copy.decoder.add_line_context(error, *number, fields.as_ref())
                 }
                 SqlState::UNIQUE_VIOLATION | SqlState::EXCLUSION_VIOLATION => {
-                    copy.decoder.add_line_context(error, number, None)
+                    copy.decoder.add_line_context(error, *number, None)
                 }
                 _ => error,
             }
@@ -300,7 +386,7 @@ impl Session {
     pub(super) async fn copy_finish(&mut self, copy: &mut CopyIn) -> Result<CommandTag, Error> {
         copy.decode(None)?;
         self.notices.extend(copy.decoder.warning());
-        self.copy_rows(copy, true).await?;
+        self.copy_rows(copy, RowsToWrite::Last).await?;
         if copy.mode == ExecuteMode::Autocommit {
             self.commit_block().await?;
         }

@@ -89,7 +89,7 @@ impl Session {
     }
 
     /// Runs work of the statement that does not wait, unless it is cancelled or takes too long.
-    pub(super) fn run_interruptible<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+    pub(crate) fn run_interruptible<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         self.interrupt().watch_sync(work).map_err(|error| with_cancel_reason(error, &self.cancel))
     }
 

@@ -12,6 +12,7 @@
 
 use super::parse;
 use crate::array::{Dimension, MAX_DIMENSIONS, MAX_ELEMENTS};
+use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
 use crate::{Array, Interval, Json, Numeric, Text, Type, Value, cast, datetime, jsonpath, record};
 use std::sync::Arc;
@@ -250,9 +251,10 @@ fn decode_array(bytes: &[u8], ty: &Type) -> Result<Array> {
     if count > MAX_ELEMENTS || count.saturating_mul(4) > reader.0.len() {
         return Err(insufficient_data_error());
     }
+    let mut budget = ValueBudget::of(count * size_of::<Value>())?;
     let mut values = Vec::with_capacity(count);
     for _ in 0..count {
-        values.push(decode_length_prefixed(&mut reader, element)?);
+        values.push(decode_length_prefixed(&mut reader, element, &mut budget)?);
     }
     if !reader.0.is_empty() {
         return Err(malformed_binary_error());
@@ -267,6 +269,7 @@ fn decode_record(bytes: &[u8], fields: &[(String, Type)]) -> Result<Value> {
         let message = format!("wrong number of columns: {count}, expected {}", fields.len());
         return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
     }
+    let mut budget = ValueBudget::default();
     let mut values = Vec::with_capacity(fields.len());
     for (_, ty) in fields {
         let found = u32::from_be_bytes(reader.take()?);
@@ -274,7 +277,7 @@ fn decode_record(bytes: &[u8], fields: &[(String, Type)]) -> Result<Value> {
             let message = format!("binary data has type {found} instead of expected {}", ty.oid());
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
-        values.push(decode_length_prefixed(&mut reader, ty)?);
+        values.push(decode_length_prefixed(&mut reader, ty, &mut budget)?);
     }
     if reader.0.is_empty() { Ok(Value::Record(values.into())) } else { Err(malformed_binary_error()) }
 }
@@ -294,12 +297,21 @@ fn decode_dimensions(reader: &mut BinaryValueReader<'_>, count: usize) -> Result
     Ok(dimensions)
 }
 
-fn decode_length_prefixed(reader: &mut BinaryValueReader<'_>, element: &Type) -> Result<Value> {
+/// Reads an element or a field. A few bytes can stand for a large one, such as a padded `char(n)`, so it is charged.
+fn decode_length_prefixed(
+    reader: &mut BinaryValueReader<'_>,
+    element: &Type,
+    budget: &mut ValueBudget,
+) -> Result<Value> {
     match reader.int()? {
         -1 => Ok(Value::Null),
         length => {
             let length = usize::try_from(length).map_err(|_| insufficient_data_error())?;
-            decode(reader.bytes(length)?, element)
+            let value = decode(reader.bytes(length)?, element)?;
+            match value.heap_size() {
+                0 => Ok(value),
+                bytes => budget.grow(bytes).map(|()| value),
+            }
         }
     }
 }

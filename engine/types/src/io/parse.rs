@@ -1,6 +1,7 @@
 //! Text to values: PostgreSQL's input functions.
 
 use super::{bytea, float, uuid};
+use crate::budget::ListBuilder;
 use crate::context::ObjectKind;
 use crate::error::{Error, Result, SqlState};
 use crate::{Array, AsType, Interval, Json, Numeric, Text, Type, TypeContext, Value, cast, datetime, jsonpath, record};
@@ -160,6 +161,6 @@ fn parse_object_reference(text: &str, ty: &Type, ctx: &TypeContext) -> Result<u3
 
 /// Numbers between blanks; subscripts from 0.
 fn parse_space_separated_array(text: &str, element: &Type, ctx: &TypeContext) -> Result<Array> {
-    let values = text.split_ascii_whitespace().map(|word| Value::parse(word, element, ctx)).collect::<Result<_>>()?;
-    Ok(Array::with_lower(element.clone(), values, 0))
+    let values = ListBuilder::collect(text.split_ascii_whitespace().map(|word| Value::parse(word, element, ctx)))?;
+    Ok(Array::with_lower(element.clone(), values.into_values(), 0))
 }
