@@ -11,7 +11,7 @@
 //!
 //! Invariant: a string that stands alone names no file of a key, so SQL cannot make a node show its own identity.
 
-use crate::conninfo::{Conninfo, EnvReader, file_or_home_default, is_pem_text};
+use crate::conninfo::{Conninfo, EnvReader, file_or_home_default};
 use crate::error::Error;
 use crate::tls::read_limited_file;
 use rustls::SignatureScheme;
@@ -153,6 +153,11 @@ impl CertificateOptions {
         let file = if keyword == "sslkey" { key } else { certificate };
         format!("{keyword}={}", file.display())
     }
+}
+
+/// Whether a value is a certificate or a key, and not the name of its file.
+fn is_pem_text(value: &str) -> bool {
+    value.contains("-----BEGIN")
 }
 
 fn read_key_file(path: &Path) -> Result<Vec<u8>, String> {

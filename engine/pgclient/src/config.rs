@@ -295,22 +295,42 @@ impl Config {
     /// the connection string wants it.
     pub async fn dial(&self, dial: &dyn SocketDialer) -> Result<(Box<dyn ByteStream>, Option<Vec<u8>>), Error> {
         let server = self.servers.first().ok_or_else(no_host_error)?;
-        Ok((self.open_secured_socket(server, dial).await?.stream, self.password(server)))
+        Ok((self.open_secured_socket(server, dial, &self.tls).await?.stream, self.password(server)))
     }
 
-    async fn open_secured_socket(&self, server: &Server, dial: &dyn SocketDialer) -> Result<SecuredSocket, Error> {
+    async fn open_secured_socket(
+        &self,
+        server: &Server,
+        dial: &dyn SocketDialer,
+        tls: &TlsOptions,
+    ) -> Result<SecuredSocket, Error> {
         let socket = dial.dial(&server.address, server.port).await.map_err(|error| {
             let is_absent = error.kind() == io::ErrorKind::ConnectionRefused;
             let kind = if is_absent { ErrorKind::Absent } else { ErrorKind::Lost };
             Error::new(kind, format!("cannot connect to {}: {error}", server.host_and_port()))
         })?;
-        let secured = self.tls.secure(socket, &server.host, &self.certificate).await?;
+        let secured = tls.secure(socket, &server.host, &self.certificate).await?;
         self.certificate.check(&secured.certificate)?;
         Ok(secured)
     }
 
-    async fn start_session_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
-        let secured = self.open_secured_socket(server, dial).await?;
+    /// Logs in over TLS if possible, and else in plain text if that is allowed and a rule `hostnossl` may admit it.
+    async fn log_in_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
+        let secured = self.open_secured_socket(server, dial, &self.tls).await?;
+        let may_fall_back = secured.uses_tls && !self.tls.is_required();
+        let refusal = match self.log_in(server, secured).await {
+            Err(error) if may_fall_back && error.sqlstate == "28000" && error.message.contains("pg_hba.conf") => error,
+            outcome => return outcome,
+        };
+        let Ok(plain) = self.open_secured_socket(server, dial, &TlsOptions::disabled()).await else {
+            return Err(refusal);
+        };
+        // If plain text is refused too, the first refusal is the one that the user can act on.
+        let outcome = self.log_in(server, plain).await;
+        outcome.map_err(|error| if matches!(error.sqlstate.as_str(), "28000" | "08006") { refusal } else { error })
+    }
+
+    async fn log_in(&self, server: &Server, secured: SecuredSocket) -> Result<Client, Error> {
         let login = Authentication::new(&self.demands, &self.user, self.password(server), secured.binding);
         let further = self.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let parameters = [("user", &*self.user), ("database", &*self.database)].into_iter().chain(further).collect();
@@ -319,6 +339,11 @@ impl Config {
             .await
             .map_err(|error| secured.certificate.explain(error))?;
         client.has_shown_certificate = secured.certificate.is_shown;
+        Ok(client)
+    }
+
+    async fn start_session_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
+        let mut client = self.log_in_at(server, dial).await?;
         let (question, wanted, kinds) = match self.wanted {
             TargetSessionAttrs::Any => return Ok(client),
             TargetSessionAttrs::ReadOnly(wanted) => ("SHOW transaction_read_only", wanted, ["read-write", "read-only"]),

@@ -77,16 +77,10 @@ pub fn is_conninfo(text: &str) -> bool {
     text.contains("://") || before_signs.any(|part| part.split_whitespace().last().and_then(keyword).is_some())
 }
 
-/// A connection string as `keyword=value` pairs, without its passwords and PEM texts; empty if it is malformed.
+/// A connection string as `keyword=value` pairs, without its passwords, certificate and key; empty if it is malformed.
 pub fn without_password(text: &str) -> String {
-    let Ok(mut info) = Conninfo::of_text(text) else { return String::new() };
-    info.0.retain(|_, value| !is_pem_text(value));
-    info.without(&["password", "sslpassword"]).text()
-}
-
-/// Whether a value is a certificate or a key, and not the name of its file.
-pub(crate) fn is_pem_text(value: &str) -> bool {
-    value.contains("-----BEGIN")
+    let secrets = ["password", "sslpassword", "sslcert", "sslkey"];
+    Conninfo::of_text(text).map(|info| info.without(&secrets).text()).unwrap_or_default()
 }
 
 impl Conninfo {

@@ -10,7 +10,7 @@
 //! ```
 //! `sslrootcert` is `~/.postgresql/root.crt` if that exists; `system` means the system's authorities, and
 //! `verify-full`. `allow` is as `prefer`. `sslnegotiation=direct` begins TLS without asking for it, as servers since
-//! PostgreSQL 17 can.
+//! PostgreSQL 17 can. As in libpq, `prefer` tries plain text too if the server's access rules refuse a login over TLS.
 //!
 //! Whatever is checked, a password proves that both sides see the same certificate ([`SecuredSocket::binding`]).
 
@@ -60,11 +60,12 @@ pub(crate) struct SecuredSocket {
     /// The hash of the server's certificate, which a password is bound to (RFC 5929, `tls-server-end-point`).
     pub(crate) binding: Option<Vec<u8>>,
     pub(crate) certificate: CertificateOutcome,
+    pub(crate) uses_tls: bool,
 }
 
 impl SecuredSocket {
     fn plain(stream: Box<dyn ByteStream>) -> SecuredSocket {
-        SecuredSocket { stream, binding: None, certificate: CertificateOutcome::default() }
+        SecuredSocket { stream, binding: None, certificate: CertificateOutcome::default(), uses_tls: false }
     }
 }
 
@@ -110,6 +111,11 @@ impl TlsOptions {
         self.mode >= SslMode::Require
     }
 
+    /// The options for plain text.
+    pub(crate) fn disabled() -> TlsOptions {
+        TlsOptions { mode: SslMode::Disable, ..TlsOptions::default() }
+    }
+
     /// Performs the TLS handshake with `host`, if the mode asks for TLS and the server offers it.
     pub(crate) async fn secure(
         &self,
@@ -150,7 +156,7 @@ impl TlsOptions {
         let stream = stream.map_err(|error| certificate.explain(broken(error)))?;
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let binding = shown.and_then(channel_binding_hash);
-        Ok(SecuredSocket { stream: Box::new(stream), binding, certificate })
+        Ok(SecuredSocket { stream: Box::new(stream), binding, certificate, uses_tls: true })
     }
 
     fn config(&self) -> Result<ClientConfig, String> {

@@ -11,6 +11,7 @@ use crate::error::{Error, Result, SqlState};
 use quorate_exec::cluster::{SettingStatus, TrustPolicy};
 use quorate_storage::{Feature, NodeId};
 use std::collections::BTreeMap;
+use std::sync::Weak;
 
 pub(super) const SETTING_NAME: &str = "require_password";
 const SETTING_DESCRIPTION: &str = "Whether every node asks clients for passwords: on or off.";
@@ -36,9 +37,10 @@ pub(super) fn parse(text: &str) -> Result<Option<u64>> {
     }
 }
 
-/// Names the nodes that admit clients without a password although the setting or other nodes ask for one. `nodes` has each
-/// [`TrustPolicy`] as it is stored.
-fn passwordless_nodes_warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
+/// Names the nodes that admit clients without a password although the cluster or other nodes ask for one. `nodes` has
+/// each [`TrustPolicy`] as it is stored, and `demand` says how the cluster asks.
+fn passwordless_nodes_warning(nodes: &BTreeMap<NodeId, u8>, demand: Option<&str>) -> Option<String> {
+    let is_required = demand.is_some();
     let asks = |trust: u8| trust == TrustPolicy::Never as u8 || is_required && trust == TrustPolicy::AsTheCluster as u8;
     let open: Vec<String> = nodes.iter().filter(|(_, it)| !asks(**it)).map(|(node, _)| node.0.to_string()).collect();
     let named = match open.as_slice() {
@@ -47,9 +49,9 @@ fn passwordless_nodes_warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -
         [one] => format!("node {one} admits"),
         several => format!("nodes {} admit", several.join(", ")),
     };
-    let remedy = match is_required {
-        true => format!("although {SETTING_NAME} is on. Start without --trust-loopback again"),
-        false => format!(
+    let remedy = match demand {
+        Some(demand) => format!("although {demand}. Start without --trust-loopback again"),
+        None => format!(
             "although others ask for one. To close all: quorate cluster settings --set {SETTING_NAME}=on TARGET"
         ),
     };
@@ -88,7 +90,14 @@ impl NodeInner {
         let own = self.passwords.lock().trust.map(|trust| (self.id, trust as u8));
         let (mut nodes, settings) = self.membership.exchange_listener_trust(own).await?;
         nodes.retain(|node, _| !self.members.has_removed(*node));
-        Ok(passwordless_nodes_warning(&nodes, settings.contains_key(SETTING_NAME)))
+        let gateway = self.gateway.get().and_then(Weak::upgrade);
+        let has_rules = gateway.is_some_and(|gateway| gateway.catalog.latest_hba_rules().is_some());
+        let demand = if has_rules {
+            Some("the cluster has access rules")
+        } else {
+            settings.contains_key(SETTING_NAME).then_some("require_password is on")
+        };
+        Ok(passwordless_nodes_warning(&nodes, demand))
     }
 
     /// Logs the warning when it changes, if this node has clients.

@@ -23,8 +23,8 @@ pub(crate) struct ConnectionLimitInfo {
 }
 
 impl Gateway {
-    /// The method by which the access rules admit a login; `None` if there are none. The rules come with the catalog, so
-    /// they are at least as new as `view`.
+    /// The method by which the access rules admit a login; `None` if there are none. The rules come with the catalog,
+    /// so they are at least as new as `view`.
     pub(crate) fn check_hba_rules(
         &self,
         view: &CatalogView,

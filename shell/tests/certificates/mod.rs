@@ -1,5 +1,5 @@
-//! Access rules and the certificates of clients, with every command that connects. `postgres.rs` has the tests that need
-//! PostgreSQL.
+//! Access rules and the certificates of clients, with every command that connects. `postgres.rs` has the tests that
+//! need PostgreSQL.
 
 mod listener;
 mod postgres;
@@ -140,6 +140,25 @@ fn the_shell_says_what_is_wrong_with_a_certificate() {
             let options = format!("sslcert={certificate} sslkey={key} ssl_max_protocol_version={version}");
             assert_says(&site.sql(&format!("{place} {options}"), "SELECT 1"), 3, words);
         }
+    }
+}
+
+#[test]
+fn the_shell_tries_plain_text_where_the_rules_admit_only_that() {
+    let site = Site::new();
+    let (_node, port) = site.start_node(&[]);
+    let place = format!("host=127.0.0.1 port={port}");
+    let plain = format!("{place} sslmode=disable");
+    assert_says(&site.sql(&plain, "ALTER ROLE root PASSWORD 'pw'"), 0, "");
+    assert_says(&site.sql(&plain, "SELECT quorate.set_hba_rules('hostnossl all root all scram-sha-256')"), 0, "");
+    assert_says(&site.run(quorate().args(["sql", "n1", "-e", "SELECT 42"]).env("PGPASSWORD", "pw")), 0, "42");
+    for (options, words) in [
+        ("password=wrong", "password authentication failed"),
+        ("password=pw sslmode=require", "SSL encryption"),
+        ("password=pw channel_binding=require", "SSL encryption"),
+        ("password=pw user=postgres", "SSL encryption"),
+    ] {
+        assert_says(&site.sql(&format!("{place} {options}"), "SELECT 42"), 3, words);
     }
 }
 

@@ -180,7 +180,7 @@ async fn a_move_shows_its_certificates_to_both_sides() {
     assert_says(&migrate("", &[]), 3, "requires a valid client certificate");
     let without_key = format!("{} sslcertmode=disable", postgres.address());
     assert_says(&migrate(certified, &["--source-for-nodes", &without_key]), 3, "requires a valid client certificate");
-    assert_says(&migrate(certified, &[]), 0, "The target follows the source");
+    assert_says(&migrate(certified, &[]), 0, "The target keeps the certificate and its key");
     source.query("INSERT INTO item VALUES (2)").await.unwrap();
     assert!(!site.sql(&target, "SELECT subconninfo FROM pg_subscription").out.contains("KEY"));
     assert_says(&migrate(certified, &["--finish"]), 0, "");

@@ -1,7 +1,7 @@
 //! The stored text of the access rules: one row of the catalog range, which is absent without rules.
 //!
-//! A change of the row is a change of the catalog, with a stamp of its own. So every node reads the row together with its
-//! next catalog, and a login that has the current catalog has the current rules without a further request.
+//! A change of the row is a change of the catalog, with a stamp of its own. So every node reads the row together with
+//! its next catalog, and a login that has the current catalog has the current rules without a further request.
 //!
 //! Invariant: the row is no descriptor, so backups leave it out and restores leave it alone.
 

@@ -1,7 +1,8 @@
 //! `quorate.set_hba_rules(text)` and `quorate.hba_rules()`.
 //!
-//! Like a cluster setting, a new text holds at once, and a rollback does not take it back. It is refused unless its caller
-//! could log in again: as the role that has logged in, to the same database, over a connection like the present one.
+//! Like a cluster setting, a new text holds at once, and a rollback does not take it back. It is refused unless its
+//! caller could log in again: as the role that has logged in, to the same database, over a connection like the present
+//! one.
 
 use super::session::{refuse_in_read_only, request_cluster_call, require_superuser};
 use crate::catalog::CatalogCache;

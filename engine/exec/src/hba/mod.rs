@@ -1,4 +1,4 @@
-//! Access rules in the format of PostgreSQL's `pg_hba.conf`: which role may log in to which database, from where, and how.
+//! Access rules in the format of `pg_hba.conf`: which role may log in to which database, from where, and how.
 //!
 //! ```text
 //!   # type    database  role        address      method
@@ -6,8 +6,8 @@
 //!   hostssl   all       backup      10.2.0.7/32  cert
 //!   host      all       all         all          reject
 //! ```
-//! The first rule that matches a login decides, and a login that none matches is refused. `tokens.rs` splits the text into
-//! fields, `parse.rs` makes rules of them, and `network.rs` matches addresses. `catalog/hba.rs` stores the text.
+//! The first rule that matches a login decides, and a login that none matches is refused. `tokens.rs` splits the text
+//! into fields, `parse.rs` makes rules of them, and `network.rs` matches addresses. `catalog/hba.rs` stores the text.
 //!
 //! Invariant: no rule admits a client without a password or a certificate.
 //! Invariant: a text that is accepted means what it means to PostgreSQL; any other fails with its line number.
@@ -94,8 +94,8 @@ pub struct HbaLogin<'a> {
     pub groups: &'a BTreeSet<String>,
 }
 
-/// The names under which `+name` matches a role: its own, and those of the roles that it is a member of. Being a superuser
-/// adds none.
+/// The names under which `+name` matches a role: its own, and those of the roles that it is a member of. Being a
+/// superuser adds none.
 pub fn group_names(catalog: &CatalogView, role: &str) -> BTreeSet<String> {
     let Some(role) = catalog.role_named(role) else { return BTreeSet::new() };
     let groups = catalog.roles_of(role.id, DatabaseId::default(), false);

@@ -1,5 +1,5 @@
-//! From the fields of a line to a rule. A part of PostgreSQL's format that is missing here is refused, since a rule that
-//! was skipped could be the one that keeps a client out.
+//! From the fields of a line to a rule. A part of PostgreSQL's format that is missing here is refused, since a rule
+//! that was skipped could be the one that keeps a client out.
 
 use super::tokens::{Token, logical_lines, split_fields};
 use super::{AuthMethod, ConnectionType, HbaRule, HbaRules, IpNetwork, NamePattern};

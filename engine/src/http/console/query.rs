@@ -47,6 +47,7 @@ impl<'a> PageBuilder<'a> {
         fields: FormFields,
     ) -> Result<PageBuilder<'a>> {
         let database = Some(fields.get("db")).filter(|name| !name.is_empty()).unwrap_or(&login.database).to_owned();
+        login.check_database(&node.gateway(), &database)?;
         let settings = [("application_name", APPLICATION_NAME), ("default_transaction_read_only", "on")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let params = StartupParams { user: login.role.clone(), database: database.clone(), settings, process_id: 0 };
@@ -54,7 +55,6 @@ impl<'a> PageBuilder<'a> {
         session.exclude_from_statistics();
         session.set_client_address(login.visitor.from);
         session.start().await.inspect_err(|error| log_refusal(login.visitor, &login.role, &database, error))?;
-        login.check_database(&node.gateway(), &database)?;
         let now = node.gateway().monitor.history.now();
         let mut page = PageBuilder { login, kind, fields, now, session };
         // Other roles may create objects in the schemas of the path, and the owner of a database may set it.

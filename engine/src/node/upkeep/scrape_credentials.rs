@@ -86,8 +86,8 @@ impl MonitorSaver {
     }
 }
 
-/// The content of the file. Rules share it with the verifiers, so that no crash leaves those without them. A file without
-/// rules has the format that releases of cluster version 6 read.
+/// The content of the file. Rules share it with the verifiers, so that no crash leaves those without them. A file
+/// without rules has the format that releases of cluster version 6 read.
 fn encode_monitors(view: &CatalogView, rules: Option<&HbaRules>) -> Vec<u8> {
     let monitors = monitors_of(view);
     let Some(rules) = rules else { return codec::encode(&monitors) };

@@ -186,6 +186,11 @@ impl SourceDatabase {
         self.for_nodes.is_some()
     }
 
+    /// Whether the subscription gets a certificate and its key.
+    pub(super) fn has_certificate_for_nodes(&self) -> bool {
+        self.certificate_for_nodes.is_some()
+    }
+
     /// The connection string for the subscription, with the password and the key.
     pub(super) fn subscription_conninfo(&self) -> String {
         let info = self.for_nodes.as_ref().unwrap_or(&self.info).clone().without(&["sslcert", "sslkey"]);

@@ -228,6 +228,11 @@ async fn subscribe(
         None => {
             // An interrupted CREATE SUBSCRIPTION may have left it.
             drop_slot(source).await?;
+            if source.has_certificate_for_nodes() {
+                context.print_progress(
+                    "The target keeps the certificate and its key for as long as it follows the source.",
+                );
+            }
             context.print_progress("Subscribing; this waits for the transactions that are open at the source.");
             let (connection, slot) = (literal(&connection), literal(&source.slot_name()));
             let sql = format!(

@@ -19,7 +19,9 @@ async fn the_rules_apply_to_logins_cookies_and_the_databases_of_pages() {
     let form = "role=ann&database=postgres&password=x";
     let cookie = log_in(&listener, form).await;
     assert!(!page(&listener, "/statements", &cookie).await.contains("pg_hba.conf"));
-    assert!(page(&listener, "/statements?db=shop", &cookie).await.contains("no pg_hba.conf entry"));
+    for path in ["/statements?db=shop", "/statements?db=missing"] {
+        assert!(page(&listener, path, &cookie).await.contains("no pg_hba.conf entry"), "{path}");
+    }
     assert_eq!(status(&listener, LOGIN, "role=ann&database=shop&password=x").await, 403);
 
     for rules in

@@ -1,5 +1,5 @@
-//! Access rules: their text, the function that replaces them, and logins. The shell's tests compare them with PostgreSQL,
-//! and have the certificates.
+//! Access rules: their text, the function that replaces them, and logins. The shell's tests compare them with
+//! PostgreSQL, and have the certificates.
 
 use super::*;
 use quorate::node::Network;
@@ -18,6 +18,13 @@ async fn with_roles() -> Server {
     let server = Server::start().await;
     server.node.db().batch(ROLES).await.unwrap();
     server
+}
+
+/// Starts a node with a network.
+async fn start_member(options: NodeOptions) -> Server {
+    let node = Node::start(options.with_network(Network::loopback())).await.unwrap();
+    let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), ServerOptions::default()).await;
+    Server { node, listener: listener.unwrap() }
 }
 
 async fn set_rules(node: &Node, text: Option<&str>) {
@@ -139,7 +146,8 @@ async fn the_first_matching_rule_decides_even_on_a_trusting_listener() {
     let longest = "r".repeat(63);
     server.node.db().batch(&format!("CREATE USER {longest} PASSWORD 'pw' IN ROLE clerks")).await.unwrap();
     let rules = format!(
-        "host all {longest} all reject\nhost all ann 127.0.0.3/32 reject\nhost postgres +clerks 127.0.0.2/31 scram-sha-256"
+        "host all {longest} all reject\nhost all ann 127.0.0.3/32 reject
+         host postgres +clerks 127.0.0.2/31 scram-sha-256"
     );
     set_rules(&server.node, Some(&rules)).await;
 
@@ -198,7 +206,8 @@ async fn rules_that_would_lock_their_caller_out_are_refused() {
 
 #[tokio::test]
 async fn trust_in_loopback_is_the_way_back() {
-    let server = with_roles().await;
+    let server = start_member(NodeOptions::memory()).await;
+    server.node.db().batch(ROLES).await.unwrap();
     set_rules(&server.node, Some("host all all all reject")).await;
     assert_fails(log_in(&server.listener, 1, "user=root").await, "rejects connection");
     let mut options = ServerOptions::default();
@@ -207,6 +216,9 @@ async fn trust_in_loopback_is_the_way_back() {
     let client = log_in(&way_back, 1, "user=root").await.unwrap();
     client.execute(SET_RULES, &[&"host all root 127.0.0.2/32 scram-sha-256"]).await.unwrap();
     log_in(&server.listener, 2, "user=root password=pw").await.unwrap();
+    let warning = "SELECT message FROM quorate.warnings WHERE kind = 'passwords'";
+    let warning: String = client.query_one(warning, &[]).await.unwrap().get(0);
+    assert!(warning.contains("although the cluster has access rules"), "{warning}");
     way_back.shutdown(Duration::ZERO).await;
     server.stop().await;
 }
@@ -229,19 +241,14 @@ async fn stored_rules_that_are_damaged_admit_nobody() {
 #[ignore = "slow: .ci/run runs it"]
 async fn nodes_that_join_or_restart_obey_the_rules_from_their_first_client() {
     let directory = tempfile::tempdir().unwrap();
-    let start = async |options: NodeOptions| {
-        let node = Node::start(options.with_network(Network::loopback())).await.unwrap();
-        let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), ServerOptions::default()).await;
-        Server { node, listener: listener.unwrap() }
-    };
-    let first = start(NodeOptions::directory(directory.path())).await;
+    let first = start_member(NodeOptions::directory(directory.path())).await;
     first.node.db().batch(ROLES).await.unwrap();
     set_rules(&first.node, Some(ROOT_RULE)).await;
     first.stop().await;
 
-    let first = start(NodeOptions::directory(directory.path())).await;
+    let first = start_member(NodeOptions::directory(directory.path())).await;
     assert_fails(log_in(&first.listener, 2, "user=root").await, "no pg_hba.conf entry");
-    let second = start(NodeOptions::memory().joining(first.node.create_join_token().await.unwrap())).await;
+    let second = start_member(NodeOptions::memory().joining(first.node.create_join_token().await.unwrap())).await;
     assert_fails(log_in(&second.listener, 2, "user=root").await, "no pg_hba.conf entry");
     for (host, changing, other) in [(2, &first, &second), (3, &second, &first), (4, &first, &second)] {
         set_rules(&changing.node, Some(&format!("host all root 127.0.0.{host}/32 scram-sha-256"))).await;
