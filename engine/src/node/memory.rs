@@ -121,8 +121,8 @@ impl MemoryBudget {
         (distributable_bytes(self.total) / 32).min(64 * MIB)
     }
 
-    /// The limit of the catalog for roles other than superusers, and that of the values in the statistics of tables. Few nodes come
-    /// near either, so they are not shared out.
+    /// The limit of the catalog for roles other than superusers, and that of the values in the statistics of tables.
+    /// Few nodes come near either, so they are not shared out.
     pub(super) fn catalog_bytes(&self) -> u64 {
         self.total / 8
     }

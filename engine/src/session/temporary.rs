@@ -3,8 +3,8 @@
 //! The schema names its node, and the node knows the schemas that its sessions hold. One that is not held has lost its
 //! session, by an orderly end or by a crash alike, and the node drops it (`node/upkeep/temporary.rs`).
 //!
-//! DDL charges the session for the objects in the schema (`ddl/limits.rs` of exec). The end of each transaction computes that charge
-//! again from the catalog, which accounts for all that was rolled back.
+//! DDL charges the session for the objects in the schema (`ddl/limits.rs` of exec). The end of each transaction
+//! computes that charge again from the catalog, which accounts for all that was rolled back.
 //!
 //! Invariant: a schema is held before the transaction that makes it commits.
 

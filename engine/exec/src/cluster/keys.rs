@@ -1,7 +1,8 @@
 //! Keys in readable form, `/table/index/value/...`, and the rule for which role sees their values.
 //!
 //! Samples of commits and traces of slow statements keep their keys as text, which does not identify a table, and which
-//! may come from a node of an earlier release. Their values are hidden when they are read, unless the role may read all data.
+//! may come from a node of an earlier release. Their values are hidden when they are read, unless the role may read all
+//! data.
 //!
 //! Invariant: the values in a key are row data, so a role sees them only if it may read all rows of their table.
 

@@ -64,7 +64,8 @@ struct DeliveredNotifications {
 }
 
 impl DeliveredNotifications {
-    /// Notes a notification, and returns whether it is new. A commit of any size is delivered, so only its beginning is kept.
+    /// Notes a notification, and returns whether it is new. A commit of any size is delivered, so only its beginning is
+    /// kept.
     fn insert(&mut self, commit: TxnId, notification: &Notification) -> bool {
         if self.commit != commit {
             *self = DeliveredNotifications { commit, ..DeliveredNotifications::default() };

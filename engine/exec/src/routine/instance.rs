@@ -3,7 +3,8 @@
 //! A plan is made when its statement first runs. It stays valid until one of its catalog look-ups gives another result,
 //! the role or the search path changes, or a `record` that it reads gets other fields.
 //!
-//! Bodies and plans are charged to the session. They are a cache, so those that find no memory are used without being kept.
+//! Bodies and plans are charged to the session. They are a cache, so those that find no memory are used without being
+//! kept.
 
 use super::commit::CallProgress;
 use super::cursor::TransactionCursors;

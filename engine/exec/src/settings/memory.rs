@@ -13,7 +13,8 @@ const ENTRY_OVERHEAD: usize = 64;
 
 /// The number of versions that may share one charge, since RESET found no memory for theirs.
 const MAX_VERSIONS_PER_CHARGE: usize = 16;
-/// The limit of the settings that are stored for a role or a database. Each of its sessions keeps them without a charge.
+/// The limit of the settings that are stored for a role or a database. Each of its sessions keeps them without a
+/// charge.
 const MAX_STORED_SETTINGS_BYTES: usize = 64 << 10;
 
 /// Refuses the settings of ALTER ROLE or ALTER DATABASE if they are too large together.
@@ -69,8 +70,8 @@ impl Settings {
         Ok(StoredSetting(Arc::new((text, charge))))
     }
 
-    /// Begins the version in which `key`, or else every setting, is reset. If no memory is left, it shares the charge of the version
-    /// before it, so that RESET can free some.
+    /// Begins the version in which `key`, or else every setting, is reset. If no memory is left, it shares the charge
+    /// of the version before it, so that RESET can free some.
     pub(super) fn begin_reset_version(&mut self, key: Option<&SettingKey>) -> Result<()> {
         let holders = self.memory.version.as_ref().map_or(0, Arc::strong_count);
         match self.begin_version(key) {

@@ -1,7 +1,8 @@
 //! Statements by name: PREPARE and the wire protocol's Parse share one set of names.
 //!
-//! A kept statement is charged with its text, its syntax tree and its plans. The connections of a pool prepare the same statements and
-//! get them from the plan cache, so such a statement is charged once, to the node, for as long as any session keeps it.
+//! A kept statement is charged with its text, its syntax tree and its plans. The connections of a pool prepare the same
+//! statements and get them from the plan cache, so such a statement is charged once, to the node, for as long as any
+//! session keeps it.
 
 use super::prepared::CachedPlan;
 use crate::error::{Error, SqlState};
@@ -18,7 +19,7 @@ const TREE_OVERHEAD_BYTES: usize = 6 << 10;
 const BYTES_PER_FOOTPRINT_BYTE: usize = 2;
 
 /// The charge for a kept statement, which lasts until its last holder drops it. The lock is held to resize it.
-type StatementCharge = Arc<Mutex<MemoryCharge>>;
+pub(crate) type StatementCharge = Arc<Mutex<MemoryCharge>>;
 
 /// The charge for a text with PREPARE commands, whose statements all keep the whole text.
 pub(in crate::session) struct ChargedText {
@@ -42,15 +43,16 @@ fn tree_bytes(footprint: &MemoryFootprint) -> usize {
 }
 
 impl Prepared {
-    /// Charges an account for the statement's trees, and for `text_bytes`.
+    /// Charges an account for the statement's types and trees, and for `text_bytes`.
     fn charge_to(&self, account: &Arc<SessionMemory>, text_bytes: usize) -> Result<StatementCharge, Error> {
         let trees: usize = self.memory_footprints().iter().map(tree_bytes).sum();
         let mut charge = account.reserve("prepared statements");
-        charge.grow(size_of::<Prepared>() + text_bytes + trees)?;
+        charge.grow(size_of::<Prepared>() + self.signature_bytes() + text_bytes + trees)?;
         Ok(Arc::new(Mutex::new(charge)))
     }
 
-    /// Adjusts the charge of a kept statement to a change of its plans. Returns whether the statement may keep the `added` one.
+    /// Adjusts the charge of a kept statement to a change of its plans. Returns whether the statement may keep the
+    /// `added` one.
     pub(super) fn charge_plan_change(&self, added: &CachedPlan, removed: &[Arc<CachedPlan>]) -> bool {
         let Some(charge) = self.charge.lock().upgrade() else { return true };
         let mut charge = charge.lock();
@@ -88,7 +90,7 @@ impl Session {
     }
 
     /// Charges a statement that is kept, unless another holder has done so.
-    fn charge_statement(&self, prepared: &Prepared, text_bytes: usize) -> Result<StatementCharge, Error> {
+    pub(crate) fn charge_statement(&self, prepared: &Prepared, text_bytes: usize) -> Result<StatementCharge, Error> {
         if let Some(charge) = prepared.charge.lock().upgrade() {
             return Ok(charge);
         }

@@ -59,7 +59,7 @@ impl PlanCache {
 
     pub(in crate::session) fn put(&self, key: String, prepared: Arc<Prepared>) {
         let parts = prepared.memory_footprints();
-        let bytes: usize = parts.iter().map(MemoryFootprint::bytes).sum();
+        let bytes = key.len() + prepared.signature_bytes() + parts.iter().map(MemoryFootprint::bytes).sum::<usize>();
         if bytes > self.entries.lock().limit / 2 {
             return;
         }
@@ -84,7 +84,8 @@ impl PlanCache {
         self.entries.lock().bytes as u64
     }
 
-    /// Forgets the statements that no longer fit the catalog. Each keeps the descriptors that it was analysed with alive.
+    /// Forgets the statements that no longer fit the catalog. Each keeps the descriptors that it was analysed with
+    /// alive.
     pub(crate) fn drop_outdated(&self, newest: &CatalogView) {
         let all = Vec::from_iter(self.entries.lock().by_key.iter().map(|(_, (prepared, _))| prepared.clone()));
         let outdated = all.iter().filter(|prepared| !prepared.has_same_analysis_in(newest));

@@ -157,16 +157,25 @@ impl Prepared {
         }
     }
 
+    /// The memory of its parameter types and result columns. A short text can have thousands of either.
+    pub(super) fn signature_bytes(&self) -> usize {
+        // The types that the client gave, and those of the statement and of its plan.
+        let parameter_bytes = size_of::<stable::Type>() + 3 * size_of::<Type>();
+        let columns = self.columns.iter().flat_map(|columns| columns.iter());
+        let column_bytes = columns.map(|column| size_of::<ColumnDesc>() + column.name.len());
+        self.parameters.len() * parameter_bytes + column_bytes.sum::<usize>()
+    }
+
     /// The memory of its syntax tree and of its plans so far.
     pub(super) fn memory_footprints(&self) -> Vec<quorate_types::meter::MemoryFootprint> {
         let plans = self.plans.lock();
         plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
     }
 
-    /// The memory of its text, and of the trees that are too small to carry a charge of their own.
+    /// The memory of its text and types, and of the trees that are too small to carry a charge of their own.
     pub(crate) fn uncharged_bytes(&self) -> usize {
         let parts = self.memory_footprints().into_iter().filter(|part| !part.is_charged());
-        self.sql.len() + parts.map(|part| part.bytes()).sum::<usize>()
+        self.sql.len() + self.signature_bytes() + parts.map(|part| part.bytes()).sum::<usize>()
     }
 
     /// Whether it would get the same types and columns in this committed version of the catalog.
@@ -311,6 +320,7 @@ impl Session {
         let mut declare = Statement::empty();
         declare.kind = StatementKind::Declare { name: String::new(), hold: false, scroll: Some(false), statement };
         (declare.start, declare.end, declare.as_of, declare.room) = (start, end, as_of, room);
+        declare.footprint = query.statement.footprint.clone();
         Arc::new(Prepared {
             param_types: query.param_types.clone(),
             parameters: query.parameters.clone(),

@@ -1,8 +1,9 @@
-//! The limits of prepared transactions, which keep memory at the leaders of their ranges however long their clients are gone.
+//! The limits of prepared transactions, which keep memory at the leaders of their ranges however long their clients are
+//! gone.
 //!
-//! The cluster holds a limited number of them, and the locks and keys of those that one node has prepared may take as much as its open
-//! transactions. Any node can finish them, so a node learns which are left by a scan. It scans only now and then, or before it
-//! refuses one.
+//! The cluster holds a limited number of them, and the locks and keys of those that one node has prepared may take as
+//! much as its open transactions. Any node can finish them, so a node learns which are left by a scan. It scans only
+//! now and then, or before it refuses one.
 
 use crate::error::{Error, SqlState};
 use crate::session::Session;
@@ -25,8 +26,8 @@ pub(in crate::session) struct PreparedUsage {
 }
 
 impl Session {
-    /// Notes a transaction that is about to be prepared, or refuses it. One transaction may exceed the memory that the others have
-    /// left, so that any transaction which could commit can be prepared.
+    /// Notes a transaction that is about to be prepared, or refuses it. One transaction may exceed the memory that the
+    /// others have left, so that any transaction which could commit can be prepared.
     pub(super) async fn admit_prepared(&self, key: Vec<u8>, bytes: u64) -> Result<(), Error> {
         let is_scan_due = {
             let usage = self.gateway.prepared_usage.lock();

@@ -6,7 +6,8 @@
 //!   SIGTERM, SIGINT ─► refuse new sessions ─► let transactions finish ─► hand leaderships over ─► exit 0
 //!        again      ─► exit 6                            the node stops itself ─► exit 7
 //! ```
-//! The output of a start is usually logged, and a join token reads all data. So only the start that founds a cluster prints one.
+//! The output of a start is usually logged, and a join token reads all data. So only the start that founds a cluster
+//! prints one.
 //! With `--members`, an empty node first waits for its cluster.
 //! A member waits for its own name and does without the secret, because the unit starts no node again after exit 2.
 //! A node that has lost data stops and starts again within the process, until it has rejoined its cluster.

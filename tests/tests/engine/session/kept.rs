@@ -1,15 +1,17 @@
-//! All that a role without rights can make a node keep between its statements is charged or limited, and can be freed again.
+//! All that a role without rights can make a node keep between its statements is charged or limited, and can be freed
+//! again.
 
 use super::{answer, run_all};
 use quorate::node::{MemoryBudget, Node, NodeOptions};
 use quorate::session::{Session, StartupParams};
+use quorate::sql::types::Type;
 
 const QUERY_MEMORY_BYTES: u64 = 2 << 20;
 /// The rounds within which each loop must be refused.
 const MAX_ROUNDS: usize = 400;
 
-/// The text that is repeated, the refusal that ends that, and the text that frees the memory. `#` stands for the number of the round,
-/// and `LONG` for 20 kB.
+/// The text that is repeated, the refusal that ends that, and the text that frees the memory. `#` stands for the number
+/// of the round, and `LONG` for 20 kB.
 const KEPT_BY_SESSIONS: &[(&str, &str, &str)] = &[
     ("prepare p# as select 'LONG'", "prepared statements", "deallocate all"),
     ("prepare p# as select 1 /* LONG */", "prepared statements", "discard all"),
@@ -110,6 +112,16 @@ async fn temporary_objects_are_charged_until_they_are_dropped_or_rolled_back() {
         run_all(&mut session, statements).await;
         assert_eq!(charged_mib(&node).await, mib, "{statements:?}");
     }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn the_types_of_parameters_are_charged() {
+    let node = small_node(16 << 20).await;
+    let mut session = connect_as(&node, "app").await;
+    let prepared = session.prepare("select 1", &vec![Some(Type::Int4); 65_535]).await.unwrap();
+    session.keep_statement("s", prepared).unwrap();
+    assert!(charged_mib(&node).await >= 4);
     node.shutdown().await.unwrap();
 }
 
@@ -310,7 +322,8 @@ async fn the_largest_statistics_lose_their_values_beyond_the_limit() {
         let create = format!("create table own.t{table} as select {columns} from generate_series(1, 100) n");
         run_all(&mut app, &[&create, &format!("analyze own.t{table}")]).await;
     }
-    let sql = "select bool_or(histogram_bounds is null) as some_lost, bool_or(histogram_bounds is not null and tablename = 'small') as kept
+    let sql = "select bool_or(histogram_bounds is null) as some_lost,
+            bool_or(histogram_bounds is not null and tablename = 'small') as kept
         from pg_stats where schemaname = 'own'";
     assert_eq!(answer(&mut app, sql).await.lines().nth(1), Some("t | t"));
     node.shutdown().await.unwrap();

@@ -92,8 +92,8 @@ impl WriteMemoryPool {
     }
 }
 
-/// A large commit's equal part of the bytes that all may have in flight, until it is dropped. A block is copied on its way into the
-/// log, so together they get half of the account's limit.
+/// A large commit's equal part of the bytes that all may have in flight, until it is dropped. A block is copied on its
+/// way into the log, so together they get half of the account's limit.
 pub(in crate::transaction) struct InFlightShare(Arc<WriteMemoryPool>);
 
 impl InFlightShare {

@@ -11,8 +11,8 @@ use quorate_planner::plan::Expr;
 use quorate_storage::Span;
 use quorate_types::error::{Error, Result};
 
-/// The boundaries of [`split_boundaries`], as far as the role may have them. Each range takes memory on its nodes, and any role can
-/// make a temporary table.
+/// The boundaries of [`split_boundaries`], as far as the role may have them. Each range takes memory on its nodes, and
+/// any role can make a temporary table.
 pub async fn admit_boundaries(
     context: &mut Context<'_>,
     table: &Table,

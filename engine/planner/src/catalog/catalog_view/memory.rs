@@ -1,9 +1,11 @@
 //! The memory of the catalog, as an estimate for each descriptor, record and comment.
 //!
-//! Versions share the entries that they have in common, and each entry is counted until the last version or plan lets go of it.
+//! Versions share the entries that they have in common, and each entry is counted until the last version or plan lets
+//! go of it.
 //! So a node knows the size of one version, and also that of all versions which its sessions keep alive.
 //!
-//! Invariant: counting refuses nothing, so a node reads any stored catalog. Limits are checked where the catalog is changed.
+//! Invariant: counting refuses nothing, so a node reads any stored catalog. Limits are checked where the catalog is
+//! changed.
 
 use super::CatalogView;
 use super::changes::split_diff_item;
@@ -124,7 +126,8 @@ impl CatalogView {
         self.sizes.by_schema.get(&schema).copied().unwrap_or(0)
     }
 
-    /// The memory that other versions on this node add to this one: outdated ones that are still in use, and uncommitted ones.
+    /// The memory that other versions on this node add to this one: outdated ones that are still in use, and
+    /// uncommitted ones.
     pub fn other_versions_bytes(&self) -> usize {
         self.sizes.of_all_versions.load(Ordering::Relaxed).saturating_sub(self.sizes.total)
     }
