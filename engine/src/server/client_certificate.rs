@@ -143,9 +143,11 @@ pub(super) fn refused_certificate_error(failure: &std::io::Error) -> Option<Erro
         CertificateError::UnknownIssuer => "no trusted authority has signed it".to_owned(),
         CertificateError::Revoked => "it is revoked".to_owned(),
         CertificateError::UnknownRevocationStatus => "its authority has no revocation list".to_owned(),
-        CertificateError::Other(other) if other.to_string() == "UnsupportedCertVersion" => {
-            "it has X.509 version 1; sign it again with an extension, such as extendedKeyUsage=clientAuth".to_owned()
-        }
+        CertificateError::Other(other) => match other.to_string().as_str() {
+            "UnsupportedCertVersion" => "it has X.509 version 1; sign it with extendedKeyUsage=clientAuth".to_owned(),
+            "CaUsedAsEndEntity" => "it is that of an authority; sign it with basicConstraints=CA:FALSE".to_owned(),
+            name => name.to_owned(),
+        },
         other => other.to_string(),
     };
     let message = format!("the client's certificate was refused: {reason}");

@@ -36,6 +36,7 @@ use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpStream;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::Instant;
 
 /// How long a client may be silent before TCP keep-alive probes begin: up to nine, at a sixth of this interval.
@@ -94,13 +95,20 @@ pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgcl
         gateway,
         options,
     };
-    let served = entry.receive(NewClient::local(stream), FdClientAllowance::UNLIMITED);
+    let place = entry.pending.reserve_place().await;
+    let served = entry.receive(NewClient::local(stream), place, FdClientAllowance::UNLIMITED);
     quorate_types::interrupt::allow_thread_handover(served).await;
 }
 
 impl ClientAdmission {
     /// Serves a client until either side ends the connection.
-    pub(super) async fn serve(&self, socket: TcpStream, is_proxied: bool, room: FdClientAllowance) {
+    pub(super) async fn serve(
+        &self,
+        socket: TcpStream,
+        is_proxied: bool,
+        place: OwnedSemaphorePermit,
+        room: FdClientAllowance,
+    ) {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was refused");
         }
@@ -110,15 +118,15 @@ impl ClientAdmission {
             tracing::debug!(%error, "SO_KEEPALIVE was refused");
         }
         match NewClient::new(socket, is_proxied) {
-            Ok(arrival) => self.receive(arrival, room).await,
+            Ok(arrival) => self.receive(arrival, place, room).await,
             Err(_) => tracing::debug!("a client was gone at once"),
         }
     }
 
-    async fn receive(&self, mut arrival: NewClient, room: FdClientAllowance) {
+    async fn receive(&self, mut arrival: NewClient, place: OwnedSemaphorePermit, room: FdClientAllowance) {
         // Learn who the client is, and what it wants.
         let deadline = self.gateway.runtime.now() + self.options.startup_timeout;
-        let pending = self.pending.add(arrival.origin.from.ip());
+        let pending = self.pending.add(arrival.origin.from.ip(), place);
         let negotiated = self.while_pending(deadline, &pending, pin!(self.negotiate(&mut arrival, &pending))).await;
         let Ok(purpose) = negotiated else {
             return tracing::debug!("a client did not say who it is in time");
@@ -158,7 +166,7 @@ impl ClientAdmission {
         }
     }
 
-    /// Runs a step that waits for the client, until the time for its login is over or its socket is needed.
+    /// Runs a step that waits for the client, until the time for its login is over or its place is needed.
     async fn while_pending<T>(
         &self,
         deadline: Instant,

@@ -3,14 +3,15 @@
 //! ```text
 //!  u8 type   i32 length (itself included)   body
 //! ```
-//! The buffer grows as bytes arrive, never by a length that a client claims. A message beyond `MAX_UNCHARGED_MESSAGE_BYTES` is
-//! *long*, and leaves the buffer in pieces. After each piece, the reader writes the header of a CopyData before the rest:
+//! The buffer grows as bytes arrive, never by a length that a client claims. A message beyond
+//! `MAX_UNCHARGED_MESSAGE_BYTES` is *long*, and leaves the buffer in pieces. After each piece, the reader writes the
+//! header of a CopyData before the rest:
 //!
 //! ```text
 //!   Q 100004 [40000 bytes] ...   ─►   piece: Q [40000 bytes]    buffer: d 60004 ...
 //! ```
-//! So the reader keeps no state for a long message. COPY takes the pieces as its data, and `input/long.rs` collects those of
-//! other messages. If it gives up, the connection ignores the rest, as it does all CopyData outside of a COPY.
+//! So the reader keeps no state for a long message. COPY takes the pieces as its data, and `input/long.rs` collects
+//! those of other messages. If it gives up, the connection ignores the rest, as it does all CopyData outside of a COPY.
 //!
 //! Invariant: the rest of a message is never read as a statement.
 
@@ -108,7 +109,8 @@ impl MessageReader {
         Frame { kind, body, rest: Some(rest) }
     }
 
-    /// The type and the body of the first message in `bytes`, if its length is valid and not long, and all of it is there.
+    /// The type and the body of the first message in `bytes`, if its length is valid and not long, and all of it is
+    /// there.
     pub(super) fn peek_first_frame<'b>(&self, bytes: &'b [u8]) -> Option<(u8, &'b [u8])> {
         let (kind, length) = parse_header(bytes)?;
         let limit = if allows_large_body(kind) { self.max_whole_bytes } else { MAX_SMALL_MESSAGE_BYTES };
@@ -171,7 +173,7 @@ impl MessageReader {
 
     /// Waits until the client has closed the connection. Input that arrives meanwhile is buffered up to a limit; the
     /// rest stays in the socket.
-    pub(super) async fn wait_for_disconnect(&mut self) {
+    async fn wait_for_disconnect(&mut self) {
         while self.buffer.len() < MAX_RETAINED_BUFFER_BYTES {
             if self.fill().await.is_err() {
                 return;

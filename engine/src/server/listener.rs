@@ -23,11 +23,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
-/// Connections beyond the bound of sessions that may wait to be refused, or carry cancel requests.
-const MAX_SPARE_CONNECTIONS: usize = 64;
 /// Connections that the system keeps until they are accepted; it may allow fewer. A client that finds no room there
 /// tries again only after a second or more.
 const MAX_BACKLOG_CONNECTIONS: u32 = 65_535;
@@ -35,8 +33,6 @@ const MAX_BACKLOG_CONNECTIONS: u32 = 65_535;
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Pause after the system refused a connection (out of file handles, say).
 const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(50);
-/// How often a listener without a free socket looks for a pending login to close.
-const EVICTION_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A listener for PostgreSQL clients. Dropping it ends the connections; [`Listener::shutdown`] does so gracefully.
 pub struct Listener {
@@ -50,7 +46,6 @@ pub struct Listener {
 struct ListenerState {
     entry: ClientAdmission,
     first_password: OnceLock<String>,
-    sockets: Arc<Semaphore>,
     /// For sockets that came when the process had no file descriptors to spare.
     surplus: Arc<Semaphore>,
     stop_accepting: CancellationToken,
@@ -139,7 +134,6 @@ impl Listener {
         let address = ports.direct.local_addr()?;
         let proxy_address = ports.proxy.as_ref().map(TcpListener::local_addr).transpose()?;
         let shared = Arc::new(ListenerState {
-            sockets: Arc::new(Semaphore::new(entry.options.max_connections.saturating_add(MAX_SPARE_CONNECTIONS))),
             surplus: Arc::new(Semaphore::new(descriptors::MAX_EXCESS_CONNECTIONS)),
             entry,
             first_password: OnceLock::new(),
@@ -283,23 +277,10 @@ fn log_panic(ended: std::result::Result<(), tokio::task::JoinError>) {
     }
 }
 
-/// Waits until the listener may open another socket, and closes a pending login for it if need be.
-async fn reserve_socket(shared: &ListenerState) -> Option<OwnedSemaphorePermit> {
-    loop {
-        if shared.sockets.available_permits() == 0 {
-            shared.entry.pending.evict_one();
-        }
-        let freed = shared.sockets.clone().acquire_owned();
-        if let Some(permit) = shared.entry.gateway.runtime.timeout(EVICTION_INTERVAL, freed).await {
-            return permit.ok();
-        }
-    }
-}
-
 /// Accepts one connection and starts its task.
 async fn accept(ports: &Ports, shared: &Arc<ListenerState>) -> Option<JoinHandle<()>> {
     let runtime = &shared.entry.gateway.runtime;
-    let permit = reserve_socket(shared).await?;
+    let place = shared.entry.pending.reserve_place().await;
     let surplus = shared.surplus.clone().acquire_owned().await.ok()?;
     let (stream, is_proxied) = match ports.accept().await {
         Ok(accepted) => accepted,
@@ -312,8 +293,8 @@ async fn accept(ports: &Ports, shared: &Arc<ListenerState>) -> Option<JoinHandle
     let (shared, room) = (shared.clone(), FdClientAllowance::for_socket(&stream));
     let surplus = room.is_used_up().then_some(surplus);
     let served = async move {
-        quorate_types::interrupt::allow_thread_handover(shared.entry.serve(stream, is_proxied, room)).await;
-        drop((permit, surplus));
+        quorate_types::interrupt::allow_thread_handover(shared.entry.serve(stream, is_proxied, place, room)).await;
+        drop(surplus);
     };
     Some(runtime.spawn(runtime.offload_after(LONG_WORK_THRESHOLD, served)))
 }

@@ -11,6 +11,7 @@
 use lru::LruCache;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
+use quorate_types::identifier::truncate_name;
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -79,9 +80,9 @@ impl FailedLogins {
     }
 }
 
-/// The key of an attempt. Real role names are short, so a longer name need not be kept in full.
+/// The key of an attempt. The catalog finds a role under any longer name that begins with its own, so those share it.
 fn key(from: IpAddr, role: &str) -> (IpAddr, String) {
-    (from, role.chars().take(64).collect())
+    (from, truncate_name(role).to_owned())
 }
 
 #[cfg(test)]
@@ -119,6 +120,16 @@ mod tests {
         assert_eq!(wait(&attempts, "bob").await, 0, "another role");
         attempts.record_success(FROM, "ann");
         assert_eq!(wait(&attempts, "ann").await, 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_names_of_one_role_share_their_failures() {
+        let attempts = FailedLogins::new(Runtime::seeded(1));
+        let role = "r".repeat(63);
+        for suffix in ["a", "b", "c"] {
+            attempts.record_failure(FROM, &format!("{role}{suffix}"));
+        }
+        assert_eq!(wait(&attempts, &role).await, TURN);
     }
 
     #[tokio::test(start_paused = true)]

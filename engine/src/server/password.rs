@@ -75,7 +75,7 @@ impl PasswordAuthenticator {
         let from = claim.origin.from.ip();
         let disconnected = async {
             claim.pending.set_throttled();
-            input.wait_for_disconnect().await;
+            wait_for_hang_up(input).await;
         };
         tokio::select! {
             biased;
@@ -124,6 +124,16 @@ async fn read_auth_response(input: &mut MessageReader) -> ConnectionResult<Frame
             Some(frame) => return Ok(frame),
             None => input.fill().await?,
         }
+    }
+}
+
+/// Waits until a client that should be silent has gone. Of anything that it sends instead, only the first read is kept.
+async fn wait_for_hang_up(input: &mut MessageReader) {
+    if input.peek().is_none() && input.fill().await.is_err() {
+        return;
+    }
+    if input.peek() != Some(frontend::TERMINATE_TAG) {
+        std::future::pending().await
     }
 }
 

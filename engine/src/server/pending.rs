@@ -1,6 +1,6 @@
 //! The connections that have not logged in yet.
 //!
-//! A listener has a fixed number of sockets. When all are taken, it closes one of these connections, so that clients
+//! A listener has `MAX_PENDING_LOGINS` places for them. When all are taken, it closes one connection, so that clients
 //! without a password cannot keep the others out. The oldest one goes that is
 //!
 //! * one of a crowd from one address, and waits in the login throttle or has taken a second; or
@@ -14,9 +14,14 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+/// Maximum number of connections without a session. Each takes some 50 kB.
+const MAX_PENDING_LOGINS: usize = 1_000;
+/// How often a listener without a free place looks for a connection to close.
+const EVICTION_INTERVAL: Duration = Duration::from_millis(50);
 /// The connections of one address that are no crowd yet: more than the throttle judges in two seconds.
 pub(crate) const MAX_UNCROWDED_CONNECTIONS: usize = 40;
 /// How long a connection of a crowd is spared.
@@ -28,6 +33,7 @@ const LOGIN_GRACE: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub(super) struct PendingLogins {
     runtime: Runtime,
+    places: Arc<Semaphore>,
     /// Held for one pass over the connections.
     state: Arc<Mutex<PendingState>>,
 }
@@ -50,25 +56,39 @@ pub(super) struct PendingLogin {
     all: PendingLogins,
     id: u64,
     evicted: CancellationToken,
+    _place: OwnedSemaphorePermit,
 }
 
 impl PendingLogins {
     pub(super) fn new(runtime: Runtime) -> PendingLogins {
-        PendingLogins { runtime, state: Arc::default() }
+        PendingLogins { runtime, places: Arc::new(Semaphore::new(MAX_PENDING_LOGINS)), state: Arc::default() }
     }
 
-    pub(super) fn add(&self, from: IpAddr) -> PendingLogin {
+    /// Waits for a place for the next connection, and closes another one for it if need be.
+    pub(super) async fn reserve_place(&self) -> OwnedSemaphorePermit {
+        loop {
+            if self.places.available_permits() == 0 {
+                self.evict_one();
+            }
+            if let Some(Ok(place)) = self.runtime.timeout(EVICTION_INTERVAL, self.places.clone().acquire_owned()).await
+            {
+                return place;
+            }
+        }
+    }
+
+    pub(super) fn add(&self, from: IpAddr, place: OwnedSemaphorePermit) -> PendingLogin {
         let evicted = CancellationToken::new();
         let entry = PendingEntry { from, since: self.runtime.now(), is_throttled: false, evicted: evicted.clone() };
         let mut state = self.state.lock();
         state.last_id += 1;
         let id = state.last_id;
         state.by_id.insert(id, entry);
-        PendingLogin { all: self.clone(), id, evicted }
+        PendingLogin { all: self.clone(), id, evicted, _place: place }
     }
 
     /// Makes one connection end, if any may be closed.
-    pub(super) fn evict_one(&self) {
+    fn evict_one(&self) {
         let now = self.runtime.now();
         let mut state = self.state.lock();
         let mut counts = BTreeMap::<IpAddr, usize>::new();
@@ -98,7 +118,7 @@ impl PendingLogin {
         self.update(|entry| entry.is_throttled = true);
     }
 
-    /// Waits until the connection's socket is needed for another client.
+    /// Waits until the connection's place is needed for another client.
     pub(super) async fn evicted(&self) {
         self.evicted.cancelled().await;
     }

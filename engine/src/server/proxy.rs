@@ -10,7 +10,7 @@
 //! Invariant: no byte after the header is read, and no length in it decides an allocation.
 
 use super::disconnect::{ConnectionResult, Disconnect};
-use super::frontend::protocol_violation_error;
+use crate::error::{Error, SqlState};
 use std::net::{IpAddr, SocketAddr};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
@@ -63,7 +63,8 @@ async fn read_array<const N: usize>(socket: &mut (impl AsyncRead + Unpin)) -> Co
     Ok(bytes)
 }
 
+/// The refusal has the code of a login, so that the audit log shows its message.
 fn invalid_header(message: &'static str) -> Disconnect {
     let hint = "Connect through the load balancer. In HAProxy, give each server the option send-proxy-v2.";
-    Disconnect::Fatal(protocol_violation_error(message).with_hint(hint))
+    Disconnect::Fatal(Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message).with_hint(hint))
 }

@@ -412,6 +412,9 @@ async fn startup_banner(
     let mut text = banner_headline(args, node);
     let dir = args.dir.display();
     text.push_str(&format!("  SQL      postgres://root@{sql}/postgres   (local: quorate sql {dir})\n"));
+    if let Some(address) = listener.proxy_addr() {
+        text.push_str(&format!("  PROXY    {address} (for the load balancers {})\n", args.sql_proxy_from.join(", ")));
+    }
     if listener.needs_passwords() {
         text.push_str(&format!(
             "  clients  need a password, and TLS from other machines: quorate cluster ca {dir} > ca.crt\n"

@@ -3,7 +3,11 @@
 use super::raw::{message, startup};
 use super::secure::{authority, trusting, with_roles};
 use super::*;
-use futures::future::{join_all, select_all};
+use futures::StreamExt;
+use futures::future::join_all;
+use futures::stream::FuturesUnordered;
+use quorate::server::raise_file_limit;
+use quorate_tests::has_prerequisite;
 use std::net::{Ipv6Addr, SocketAddr};
 use tokio::net::TcpSocket;
 use tokio_postgres::Config;
@@ -161,19 +165,18 @@ async fn guess(server: &Server, host: u8) -> String {
     String::from_utf8_lossy(&answer).into_owned()
 }
 
+/// More clients than a listener has places for logins. Returns `None` if the process may not open their sockets.
+fn crowd_size() -> Option<usize> {
+    has_prerequisite("a high limit on open files", raise_file_limit() > 5_000).then_some(1_100)
+}
+
 #[tokio::test]
-async fn a_crowd_in_the_throttle_gives_up_its_sockets() {
-    let server = with_roles(ServerOptions::default().with_max_connections(4)).await;
-    // The listener has 68 sockets, and judges only 16 of these guesses a second.
-    let mut guesses: Vec<_> = (0..100).map(|_| Box::pin(guess(&server, 2))).collect();
-    loop {
-        let (answer, _, others) = select_all(guesses).await;
-        guesses = others;
-        if answer.contains("too many clients are logging in") {
-            break;
-        }
-        assert!(!guesses.is_empty(), "no guess had to give up its socket");
-    }
+#[ignore = "slow: .ci/run runs it"]
+async fn a_crowd_in_the_throttle_gives_up_its_places() {
+    let Some(crowd) = crowd_size() else { return };
+    let server = with_roles(ServerOptions::default()).await;
+    let mut guesses: FuturesUnordered<_> = (0..crowd).map(|_| guess(&server, 2)).collect();
+    while !guesses.next().await.expect("a guess gives up its place").contains("too many clients are logging in") {}
     let stream = connect_from(1, server.listener.local_addr()).await;
     log_in(&server, stream, ANN, SslMode::Disable).await.unwrap();
     drop(guesses);
@@ -183,11 +186,12 @@ async fn a_crowd_in_the_throttle_gives_up_its_sockets() {
 #[tokio::test]
 #[ignore = "slow: .ci/run runs it"]
 async fn silent_clients_do_not_keep_others_out() {
-    let options = ServerOptions::default().with_max_connections(4).with_startup_timeout(Duration::from_hours(1));
+    let Some(crowd) = crowd_size() else { return };
+    let options = ServerOptions::default().with_startup_timeout(Duration::from_hours(1));
     let server = with_roles(options).await;
     let address = server.listener.local_addr();
-    // First a crowd from one address, then one client from each of many.
-    for hosts in [vec![2; 100], (2..102).collect()] {
+    // First a crowd from one address, then a few clients from each of many.
+    for hosts in [vec![2; crowd], (2..102).cycle().take(crowd).collect()] {
         let _silent = join_all(hosts.into_iter().map(|host| connect_from(host, address))).await;
         log_in(&server, connect_from(1, address).await, ANN, SslMode::Disable).await.unwrap();
     }

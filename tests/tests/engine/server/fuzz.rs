@@ -145,7 +145,8 @@ async fn mutated_step(random: &mut StdRng, stream: &mut impl ByteStream) -> Vec<
     let last = |proof: &[u8]| format!("c=biws,{nonce},p={}", base64_encode(proof)).into_bytes();
     match step {
         6 => mutated(&last(&[0; 32]), &|content| message(b'p', content)),
-        _ => mutated(&[0; 32], &|proof| message(b'p', &last(proof))),
+        // Only a proof of 32 bytes is compared with the verifier.
+        _ => mutated(&[0; 40], &|proof| message(b'p', &last(&proof[..proof.len().min(32)]))),
     }
 }
 
