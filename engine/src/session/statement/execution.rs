@@ -21,12 +21,11 @@ use quorate_exec::{MemoryCharge, PlanRun, RunOutcome, UndecodedRows};
 use quorate_net::runtime::box_in_place;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
-use quorate_txn::transaction::MAX_READ_BATCH_BYTES;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Rows that are pulled before the first is shown, so that small results end (and commit) at once. Wide rows end
-/// earlier, at [`MAX_READ_BATCH_BYTES`] beyond the first batch.
+/// earlier, at [`quorate_txn::Client::read_batch_bytes`] beyond the first batch.
 const INITIAL_PREFETCH_ROWS: usize = 256;
 
 /// A statement that has run as far as it can without waiting: its result, or the future of the rest.
@@ -105,6 +104,11 @@ impl Execution {
     /// Whether the session has nothing left to do for it.
     pub(crate) fn is_over(&self) -> bool {
         self.stream.is_none() && self.copy_in.is_none()
+    }
+
+    /// Whether it holds a charge for the rows that were last fetched.
+    pub(crate) fn has_charged_rows(&self) -> bool {
+        self.memory.is_some()
     }
 
     /// Whether it is a COPY whose data the caller must give or take.
@@ -293,7 +297,7 @@ impl Session {
         }
         let mut rows = Vec::new();
         let mut bytes = 0;
-        while rows.len() < INITIAL_PREFETCH_ROWS && bytes < MAX_READ_BATCH_BYTES {
+        while rows.len() < INITIAL_PREFETCH_ROWS && (bytes == 0 || bytes < self.gateway.client.read_batch_bytes()) {
             match self.pull_rows(&mut run).await? {
                 RunOutcome::Rows(more) if rows.is_empty() => rows = more,
                 RunOutcome::Rows(more) => {

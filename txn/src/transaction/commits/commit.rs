@@ -129,6 +129,7 @@ impl Transaction {
         if self.may_lack_disk_space() {
             self.check_disk_space().await?;
         }
+        let _turn = if self.memory.is_large() { Some(self.client.wait_for_commit_turn().await) } else { None };
         self.resolve_start_before_end().await?;
         // The grant of a named lock tells nothing of its former holders, so the ID has to be drawn after it.
         self.drawn.take_if(|_| !self.named.held_locks().is_empty());

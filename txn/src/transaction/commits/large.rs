@@ -21,7 +21,6 @@ use crate::router::{Route, SendOutcome};
 use crate::trace::{RequestPhase, StepRecorder};
 use crate::transaction::client::Client;
 use crate::transaction::handle::Transaction;
-use crate::transaction::writes::memory::InFlightShare;
 use crate::transaction::writes::overlay::WriteRef;
 use crate::{ReadSpan, TxnId, mvcc};
 use async_trait::async_trait;
@@ -361,11 +360,11 @@ impl ReservedRowWriter for Transaction {
         let router = self.client.router();
         let (mut sending, mut in_flight) = (FuturesUnordered::new(), 0);
         let mut window = CommitWindow::new(self.client.is_networked());
-        let share = InFlightShare::of(self.client.write_memory());
+        let memory = self.client.write_memory();
         for (part_key, span) in reserved {
             let mut next_block = self.row_block_source(span);
             let mut write_kind = None;
-            while let Some(rows) = next_block(window.capped(share.bytes()).next_block_bytes()).transpose()? {
+            while let Some(rows) = next_block(window.next_block_bytes().min(memory.in_flight_share())).transpose()? {
                 if self.client.has_full_disk() {
                     // The coordinator has a quorum accept the abort before the client hears of it.
                     self.check_room_in(&router.locate(part_key).await?.descriptor, &mut write_kind)?;
@@ -374,8 +373,8 @@ impl ReservedRowWriter for Transaction {
                 in_flight += bytes;
                 let answer = self.send_rows(part_key, id, rows, recorder);
                 sending.push(answer.map_ok(move |()| (bytes, in_flight, sent)));
-                while (!window.capped(share.bytes()).has_capacity(sending.len(), in_flight)
-                    || in_flight > self.client.max_unchecked_bytes())
+                while (!window.has_capacity(sending.len(), in_flight)
+                    || in_flight > memory.in_flight_share().min(self.client.max_unchecked_bytes()))
                     && let Some((bytes, together, sent)) = sending.next().await.transpose()?
                 {
                     in_flight -= bytes;

@@ -22,7 +22,7 @@ const MAX_FAST_KEYS: usize = 1024;
 /// Maximum bytes of writes per participant on path FAST.
 const MAX_FAST_BYTES: usize = 256 << 10;
 /// A range's writes beyond this many bytes are sent in chunks before the votes.
-pub(super) const MAX_UNCHUNKED_WRITE_BYTES: usize = 1 << 20;
+pub(in crate::transaction) const MAX_UNCHUNKED_WRITE_BYTES: usize = 1 << 20;
 /// After this many refusals of its commit ID, a commit locks its keys before it chooses the ID.
 const MAX_COMMIT_ID_PUSHES: usize = 2;
 

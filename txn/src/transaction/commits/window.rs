@@ -24,17 +24,12 @@ pub(in crate::transaction) struct CommitWindow {
 }
 
 impl CommitWindow {
-    const MAX_WINDOW_BYTES: usize = MAX_BLOCKS_IN_FLIGHT * MAX_BLOCK_BYTES;
+    pub const MAX_WINDOW_BYTES: usize = MAX_BLOCKS_IN_FLIGHT * MAX_BLOCK_BYTES;
 
     /// Without a network the window is always open.
     pub fn new(is_networked: bool) -> CommitWindow {
         let least = if is_networked { MIN_BLOCKS_IN_FLIGHT * MIN_BLOCK_BYTES } else { CommitWindow::MAX_WINDOW_BYTES };
         CommitWindow { bytes: least.max(MAX_BLOCKS_IN_FLIGHT * MIN_BLOCK_BYTES), least }
-    }
-
-    /// The window within the memory that other commits leave to this one.
-    pub fn capped(self, max_bytes: usize) -> CommitWindow {
-        CommitWindow { bytes: self.bytes.min(max_bytes), ..self }
     }
 
     /// The size at which the next block is full.
@@ -72,13 +67,6 @@ mod tests {
         assert!(!window.has_capacity(4, 320 << 10));
         window.on_block_acknowledged(1, Duration::from_secs(10));
         assert!(window.has_capacity(1, 8 << 20) && !window.has_capacity(2, 2 * MIN_BLOCK_BYTES));
-    }
-
-    #[test]
-    fn a_capped_window_has_small_blocks_and_still_sends_two() {
-        let window = CommitWindow::new(false).capped(MIN_BLOCK_BYTES);
-        assert_eq!(window.next_block_bytes(), MIN_BLOCK_BYTES);
-        assert!(window.has_capacity(1, MIN_BLOCK_BYTES) && !window.has_capacity(2, 2 * MIN_BLOCK_BYTES));
     }
 
     #[test]

@@ -31,6 +31,9 @@ use std::sync::atomic::Ordering;
 pub const DEFAULT_INLINE_ROW_BYTES: u64 = 8 << 10;
 /// Maximum values that one request asks for.
 const MAX_VALUES_PER_REQUEST: usize = 1_024;
+/// The limit for writes stands for the size of the node. So many statements can run on two processors.
+const READ_BATCHES_PER_WRITE_LIMIT: u64 = 32;
+const MIN_READ_BATCH_BYTES: usize = 512 << 10;
 
 /// Selects the values to attach.
 type LargeValueFilter<'a> = &'a (dyn Fn(LargeValueRef) -> bool + Sync);
@@ -171,7 +174,7 @@ impl Transaction {
     ) -> Result<()> {
         let mut room = match wanted {
             ValueFetchMode::All => usize::MAX,
-            ValueFetchMode::Part => MAX_READ_BATCH_BYTES,
+            ValueFetchMode::Part => self.client.read_batch_bytes(),
             ValueFetchMode::UpTo(_) => return Ok(()),
         };
         let filter = self.large_reads.filter(columns);
@@ -194,7 +197,7 @@ impl Transaction {
         columns: &UsedColumns,
     ) -> Result<()> {
         let filter = self.large_reads.filter(columns);
-        let mut room = MAX_READ_BATCH_BYTES;
+        let mut room = self.client.read_batch_bytes();
         let mut rows = Vec::new();
         for (scan, page) in scans.iter().zip(pages) {
             let count =
@@ -262,9 +265,16 @@ impl Client {
         Ok(())
     }
 
+    /// The bytes of wide rows that a statement reads at a time. No account holds them, so on a node with little memory
+    /// they are fewer than [`MAX_READ_BATCH_BYTES`].
+    pub fn read_batch_bytes(&self) -> usize {
+        let share = usize::try_from(self.write_limit() / READ_BATCHES_PER_WRITE_LIMIT).unwrap_or(usize::MAX);
+        share.clamp(MIN_READ_BATCH_BYTES, MAX_READ_BATCH_BYTES)
+    }
+
     async fn fetch_values(&self, wanted: &[(&[u8], LargeValueRef)], read_id: TxnId) -> Result<Vec<Option<Bytes>>> {
         let mut values = Vec::from_iter(wanted.iter().map(|(key, it)| self.shared.participants.local_value(key, *it)));
-        if values.iter().flatten().map(Bytes::len).sum::<usize>() >= MAX_READ_BATCH_BYTES {
+        if values.iter().flatten().map(Bytes::len).sum::<usize>() >= self.read_batch_bytes() {
             // Nothing waits for the own engine, so a long read could not be cancelled otherwise.
             tokio::task::yield_now().await;
         }

@@ -11,6 +11,8 @@
 
 use super::spilled::ResidentBytes;
 use crate::error::{Error, Result};
+use crate::transaction::commits::path::MAX_UNCHUNKED_WRITE_BYTES;
+use crate::transaction::commits::turns::LargeCommits;
 use crate::transaction::handle::Transaction;
 use crate::transaction::reads::read_set::MAX_READ_SET_SPANS;
 use ahash::AHasher;
@@ -38,11 +40,9 @@ const LOCK_MEMORY_DIVISOR: u64 = 10;
 
 /// The bytes that every transaction may write, however much the others use.
 const GUARANTEED_WRITE_BYTES: u64 = 1 << 20;
-/// The bytes that a transaction may keep in an overdrawn account once it has begun to spill. Many loads at once then stay near the limit.
+/// The bytes that a transaction may keep in an overdrawn account once it has begun to spill. Many loads at once then
+/// stay near the limit.
 const GUARANTEED_SPILLING_BYTES: u64 = 256 << 10;
-
-/// The large commits of a node may have so many bytes in flight together, however low its limit is.
-const MIN_IN_FLIGHT_BYTES: u64 = 12 << 20;
 
 /// The account of a node.
 #[derive(Debug)]
@@ -54,8 +54,7 @@ pub(in crate::transaction) struct WriteMemoryPool {
     /// The number of transactions that have a filter. They share half of the limit for these.
     filters: AtomicU64,
     exact_keys: AtomicU64,
-    /// The number of large commits that are sending their rows.
-    senders: AtomicU64,
+    pub large_commits: LargeCommits,
 }
 
 impl WriteMemoryPool {
@@ -68,7 +67,7 @@ impl WriteMemoryPool {
             elastic,
             filters,
             exact_keys: DEFAULT_EXACT_KEY_LIMIT_BYTES.into(),
-            senders: AtomicU64::new(0),
+            large_commits: LargeCommits::default(),
         }
     }
 
@@ -89,28 +88,6 @@ impl WriteMemoryPool {
     /// Sets the limit for later writes.
     pub fn set_limit(&self, bytes: u64) {
         self.limit.store(bytes, Ordering::Relaxed);
-    }
-}
-
-/// A large commit's equal part of the bytes that all may have in flight, until it is dropped. A block is copied on its
-/// way into the log, so together they get half of the account's limit.
-pub(in crate::transaction) struct InFlightShare(Arc<WriteMemoryPool>);
-
-impl InFlightShare {
-    pub fn of(memory: Arc<WriteMemoryPool>) -> InFlightShare {
-        memory.senders.fetch_add(1, Ordering::Relaxed);
-        InFlightShare(memory)
-    }
-
-    pub fn bytes(&self) -> usize {
-        let all = (self.0.capacity() / 2).max(MIN_IN_FLIGHT_BYTES);
-        usize::try_from(all / self.0.senders.load(Ordering::Relaxed)).unwrap_or(usize::MAX)
-    }
-}
-
-impl Drop for InFlightShare {
-    fn drop(&mut self) {
-        self.0.senders.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -265,6 +242,11 @@ impl TxnMemoryUsage {
         let used = self.memory.used.fetch_add(growth, Ordering::Relaxed).wrapping_add(growth);
         let limit = self.memory.limit.load(Ordering::Relaxed);
         self.broke = (used > limit && self.total() > self.guaranteed_bytes()).then_some(limit);
+    }
+
+    /// Whether the writes are so many that their commit sends them in blocks.
+    pub fn is_large(&self) -> bool {
+        self.buffered + self.sorted.blocks > MAX_UNCHUNKED_WRITE_BYTES as u64 || self.sorted.filter > 0
     }
 
     fn guaranteed_bytes(&self) -> u64 {
