@@ -143,6 +143,7 @@ KINDS = {
     "portals": Kind(repeats(lambda n: parse(LENGTH) + bind(data(1), f"p{n}") + SYNC, first="BEGIN")),
     "portals-of-texts": Kind(repeats(lambda n: parse(f"{LENGTH} -- {text(0.02)}") + bind(b"x", f"p{n}") + SYNC, first="BEGIN")),
     "parse-unnamed": Kind(sends(lambda: parse(f"SELECT 1 -- {text(10)}") + SYNC)),
+    "parse-dense": Kind(sends(lambda: parse("SELECT " + "1," * 8000 + "1") + SYNC)),
     "parse-named": Kind(repeats(lambda n: parse(f"SELECT '{n}{text(1)}'", f"s{n}") + SYNC)),
     "parse-blank": Kind(repeats(lambda n: parse("", f"{n}{text(1)}") + SYNC)),
     "query-100MiB": Kind(sends(lambda: request(f"SELECT '{text(100)}'"))),

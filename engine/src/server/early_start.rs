@@ -66,7 +66,7 @@ impl ClientConnection {
         params: Vec<Value>,
         first_rows: usize,
     ) -> Result<Execution> {
-        let declaration = statement.declaration.get_or_init(|| self.session.declaration_for_portal(query));
+        let declaration = statement.declaration(query, &self.session)?;
         self.pipelined = true;
         let starting = self.session.start_portal(declaration, params, first_rows);
         self.input.run_cancelling_on_disconnect(&self.seat, starting).await

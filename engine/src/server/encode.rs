@@ -19,7 +19,8 @@ pub(super) struct RowLayout<'a> {
 }
 
 impl MessageWriter {
-    /// Appends rows until the buffer is full, and returns their number. The caller passes the rest to [`MessageWriter::send_batch`].
+    /// Appends rows until the buffer is full, and returns their number. The caller passes the rest to
+    /// [`MessageWriter::send_batch`].
     pub(super) fn buffer_rows(&mut self, rows: &[Row], layout: &RowLayout<'_>) -> Result<usize> {
         for (index, row) in rows.iter().enumerate() {
             self.data_row(row, layout.columns, layout.declared, layout.formats, layout.context);
@@ -31,15 +32,18 @@ impl MessageWriter {
         Ok(rows.len())
     }
 
-    /// Sends a batch whose first `buffered` rows have filled the buffer. The batch is charged while it waits for the client.
+    /// Sends a batch whose first `buffered` rows have filled the buffer. The batch is charged while it waits for the
+    /// client, unless it `is_charged` already.
     #[crate::boxed]
     pub(super) async fn send_batch(
         &mut self,
         rows: &[Row],
         buffered: usize,
+        is_charged: bool,
         layout: &RowLayout<'_>,
     ) -> ConnectionResult<Result<()>> {
-        let _charge = match self.charge_batch(rows.iter().flatten().map(Value::heap_size).sum()) {
+        let bytes = if is_charged { 0 } else { rows.iter().flatten().map(Value::heap_size).sum() };
+        let _charge = match self.charge_batch(bytes) {
             Ok(charge) => charge,
             Err(error) => return Ok(Err(error)),
         };

@@ -22,6 +22,8 @@ use std::sync::Arc;
 
 /// Rows that are taken from a session at once when the client wants all of them.
 const BATCH_ROWS: usize = 1024;
+/// The unnamed statement is charged if its text is longer. Its trees can take 500 times the text.
+const MAX_UNCHARGED_TEXT_BYTES: usize = 1 << 10;
 /// A connection keeps room for so many parameters between statements.
 const MAX_RETAINED_PARAM_CAPACITY: usize = 64;
 
@@ -75,16 +77,17 @@ impl ClientConnection {
                 declared.push(if is_open { None } else { Some(self.session.declared_type(oid).await?) });
             }
             let prepared = self.session.prepare_with_declared_types(sql, declared).await;
-            let prepared = prepared.map_err(|error| StatementFailure { error, sql: Some(sql.into()) })?;
-            if !name.is_empty() {
-                self.session.keep_statement(name, prepared.clone())?;
-            }
-            ProtocolStatement::new(prepared)
+            ProtocolStatement::new(prepared.map_err(|error| StatementFailure { error, sql: Some(sql.into()) })?)
         };
-        // The session charges only the statements that it keeps: those that have a name and are not blank.
-        let is_unkept = name.is_empty() || statement.prepared.is_none();
-        if is_unkept && (!name.is_empty() || self.message_charge.is_some()) {
+        // The statement's own charge takes over from that of its message.
+        self.message_charge = None;
+        if !name.is_empty() || sql.len() > MAX_UNCHARGED_TEXT_BYTES {
             statement.charge(name, &self.session)?;
+        }
+        if let Some(prepared) = &statement.prepared
+            && !name.is_empty()
+        {
+            self.session.keep_statement(name, prepared.clone())?;
         }
         self.names.add_statement(name, statement)?;
         self.send_empty_message(EmptyMessage::ParseComplete);
@@ -414,7 +417,9 @@ impl ClientConnection {
             let context = own.as_ref().unwrap_or(&self.plain);
             let layout = RowLayout { columns: &columns, declared: &execution.declared, formats: rows.formats, context };
             let written = match self.output.buffer_rows(&fetch.rows, &layout) {
-                Ok(buffered) if self.output.is_full() => self.output.send_batch(&fetch.rows, buffered, &layout).await?,
+                Ok(buffered) if self.output.is_full() => {
+                    self.output.send_batch(&fetch.rows, buffered, execution.has_charged_rows(), &layout).await?
+                }
                 buffered => buffered.map(drop),
             };
             if let Err(error) = written {

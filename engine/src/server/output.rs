@@ -1,8 +1,8 @@
 //! The outgoing half of a connection: one buffer, written to the socket in one call.
 //!
-//! A buffer beyond `MAX_UNCHARGED_BUFFER_BYTES` is charged to the node's memory while it waits for the client to read, and is freed
-//! afterwards. So is a batch of rows beyond `MAX_UNCHARGED_BATCH_BYTES`. Either fails its statement if the node has too much
-//! unsent output.
+//! A buffer beyond `MAX_UNCHARGED_BUFFER_BYTES` is charged to the node's memory while it waits for the client to read,
+//! and is freed afterwards. So is a batch of rows beyond `MAX_UNCHARGED_BATCH_BYTES`. Either fails its statement if the
+//! node has too much unsent output.
 
 use super::disconnect::{ConnectionResult, Disconnect};
 use super::encoding::Encoding;

@@ -1,7 +1,7 @@
 //! Parameters of Bind to values, and values to a portal.
 //!
-//! Most values take about as much memory as their bytes, which the charge of a long message covers. The others are decoded on
-//! the session's account, whatever the length of their message: see [`may_expand`].
+//! Most values take about as much memory as their bytes, which the charge of a long message covers. The others are
+//! decoded on the session's account, whatever the length of their message: see [`may_expand`].
 
 use super::connection::ClientConnection;
 use super::frontend::{BindMessage, WireFormat, protocol_violation_error, utf8};
@@ -69,8 +69,8 @@ impl ClientConnection {
     }
 }
 
-/// The values of a Bind message for a statement with parameters of these types. `values` is an empty list to fill, and `charge`
-/// gets each value.
+/// The values of a Bind message for a statement with parameters of these types. `values` is an empty list to fill, and
+/// `charge` gets each value.
 fn decode(
     bind: &BindMessage<'_>,
     types: &[Type],

@@ -7,15 +7,15 @@
 //!  portal       Bind      (an error)                Close; as a cursor                  shared with DECLARE
 //!    unnamed    Bind      the next Bind             the next simple query
 //! ```
-//! The unnamed portal holds the charge for its parameters until its statement has ended. The session charges named statements
-//! and the parameters of named portals, and this module the rest of them.
+//! The unnamed portal holds the charge for its parameters until its statement has ended. The session charges the
+//! parameters of named portals.
 
 use super::encode::needs_type_context;
 use super::encoding::Encoding;
 use super::frontend::WireFormats;
 use super::params;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{CursorProgress, Prepared, Session};
+use crate::session::{CursorProgress, Prepared, Session, StatementCharge};
 use ahash::AHashMap;
 use parking_lot::Mutex;
 use quorate_exec::{MemoryCharge, TransitCharge};
@@ -24,8 +24,10 @@ use quorate_types::budget::ValueBudget;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-/// The bytes of a statement beside its name and text, with its entry in the map.
-const STATEMENT_OVERHEAD_BYTES: usize = 2 * size_of::<ProtocolStatement>();
+/// The bytes of a statement or a portal itself, with its place in a map.
+const ENTRY_OVERHEAD_BYTES: usize = 512;
+/// The bytes of a column in a RowDescription, beside its name.
+const DESCRIBED_COLUMN_BYTES: usize = 19;
 
 /// A statement made by Parse.
 #[derive(Debug)]
@@ -41,9 +43,9 @@ pub(super) struct ProtocolStatement {
     /// The last encoded RowDescription, kept because drivers ask for it before each Execute. The mutex is never contended.
     pub(super) description: Mutex<Option<EncodedDescription>>,
     /// The statement that opens its query as a cursor, once a portal has needed that.
-    pub(super) declaration: OnceLock<Arc<Prepared>>,
-    /// The charge for a statement that the session does not keep.
-    pub(super) memory: Option<Box<MemoryCharge>>,
+    pub(super) declaration: OnceLock<(Arc<Prepared>, StatementCharge)>,
+    /// `None` for an unnamed statement with a short text.
+    pub(super) memory: Option<Box<EntryCharge>>,
 }
 
 /// An encoded RowDescription, with all that it depends on besides its statement.
@@ -89,13 +91,40 @@ impl ProtocolStatement {
         }
     }
 
-    /// Charges its name and text to the session for as long as it lives.
+    /// Charges it to the session for as long as it lives, with the description that it may cache.
     pub(super) fn charge(&mut self, name: &str, session: &Session) -> Result<()> {
-        let text_bytes = self.prepared.as_ref().map_or(0, |prepared| prepared.sql.len());
-        let mut memory = session.memory().reserve("prepared statements");
-        memory.grow(STATEMENT_OVERHEAD_BYTES + name.len() + text_bytes)?;
-        self.memory = Some(Box::new(memory));
+        let columns = self.prepared.as_ref().and_then(|prepared| prepared.columns.as_deref()).unwrap_or_default();
+        let description_bytes: usize = columns.iter().map(|column| column.name.len() + DESCRIBED_COLUMN_BYTES).sum();
+        let bytes = name.len() + description_bytes;
+        self.memory =
+            Some(Box::new(EntryCharge::new(session, "prepared statements", bytes, self.prepared.as_deref())?));
         Ok(())
+    }
+
+    /// The statement that opens its `query` as a cursor. It has trees of its own, so it is charged too.
+    pub(super) fn declaration(&self, query: &Prepared, session: &Session) -> Result<&Arc<Prepared>> {
+        if let Some((declaration, _)) = self.declaration.get() {
+            return Ok(declaration);
+        }
+        let declaration = session.declaration_for_portal(query);
+        let charge = session.charge_statement(&declaration, 0)?;
+        Ok(&self.declaration.get_or_init(|| (declaration, charge)).0)
+    }
+}
+
+/// The charge for a statement or a named portal of a connection, and for the prepared statement that it keeps alive.
+#[derive(Debug)]
+pub(super) struct EntryCharge {
+    _entry: MemoryCharge,
+    _prepared: Option<StatementCharge>,
+}
+
+impl EntryCharge {
+    fn new(session: &Session, purpose: &'static str, bytes: usize, prepared: Option<&Prepared>) -> Result<EntryCharge> {
+        let mut entry = session.memory().reserve(purpose);
+        entry.grow(ENTRY_OVERHEAD_BYTES + bytes)?;
+        let prepared = prepared.map(|prepared| session.charge_statement(prepared, prepared.sql.len())).transpose()?;
+        Ok(EntryCharge { _entry: entry, _prepared: prepared })
     }
 }
 
@@ -117,8 +146,8 @@ pub(super) struct PortalMemory {
     pub(super) message: Option<TransitCharge>,
     /// For the unnamed portal: parameters that are larger than their bytes.
     pub(super) _values: ValueBudget,
-    /// For a named portal: its entry here and its statement, which both stay after a CLOSE of either in SQL.
-    pub(super) entry: Option<MemoryCharge>,
+    /// For a named portal. Its entry here stays until the end of its transaction, even after a CLOSE in SQL.
+    pub(super) entry: Option<EntryCharge>,
 }
 
 impl Portal {
@@ -126,10 +155,10 @@ impl Portal {
     pub(super) fn open_in_session(&mut self, name: &str, session: &mut Session) -> Result<()> {
         let CursorProgress::Bound(params) = &mut self.progress else { return Ok(()) };
         let prepared = self.statement.prepared.clone();
-        let statement_bytes = prepared.as_ref().map_or(0, |prepared| prepared.uncharged_bytes());
-        let format_bytes = self.formats.explicit_count().unwrap_or(0);
-        let mut entry = session.memory().reserve("cursors");
-        entry.grow(STATEMENT_OVERHEAD_BYTES + size_of::<Portal>() + name.len() + format_bytes + statement_bytes)?;
+        // The charge for a text of PREPARE ends with DEALLOCATE, but the portal keeps the text.
+        let text_bytes = prepared.as_ref().map_or(0, |prepared| prepared.sql.len());
+        let bytes = name.len() + self.formats.explicit_count().unwrap_or(0) + text_bytes;
+        let entry = EntryCharge::new(session, "cursors", bytes, prepared.as_deref())?;
         session.open_portal(name, prepared, std::mem::take(params))?;
         self.memory.get_or_insert_default().entry = Some(entry);
         Ok(())

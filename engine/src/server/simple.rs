@@ -32,6 +32,10 @@ impl ClientConnection {
     /// A text ends the unnamed statement and the unnamed portal.
     pub(super) async fn drop_unnamed_objects(&mut self) {
         self.names.remove_statement("");
+        self.drop_unnamed_portal().await;
+    }
+
+    pub(super) async fn drop_unnamed_portal(&mut self) {
         if let Some(portal) = self.names.remove_portal("") {
             self.close_portal(portal.progress).await;
         }
@@ -175,7 +179,7 @@ impl ResultSink for MessageSink<'_> {
         };
         let buffered = self.output.buffer_rows(&rows, &layout)?;
         if self.output.is_full() {
-            let flow = self.output.send_batch(&rows, buffered, &layout).await;
+            let flow = self.output.send_batch(&rows, buffered, false, &layout).await;
             self.check(flow)??;
         }
         Ok(())

@@ -90,5 +90,6 @@ pub use state::{Session, StartupParams, TransactionStatus};
 pub(crate) use statement::declared::{DeclaredTypes, column_type};
 pub use statement::execution::{ExecuteMode, Execution};
 pub(crate) use statement::execution::{StartedStatement, failed_transaction_error};
+pub(crate) use statement::named::StatementCharge;
 pub use statement::prepared::Prepared;
 pub(crate) use statement::prepared::QueryKind;

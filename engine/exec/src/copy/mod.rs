@@ -22,7 +22,8 @@ use quorate_types::error::{Error, SqlState};
 
 /// Longest line that COPY takes.
 const MAX_LINE_BYTES: usize = 64 << 20;
-/// The fields of a line beyond which it is not split. No table has as many columns, and an empty field takes 24 times its byte.
+/// The fields of a line beyond which it is not split. No table has as many columns, and an empty field takes 24 times
+/// its byte.
 const MAX_LINE_FIELDS: usize = 1 << 16;
 /// A buffer keeps this much room after a long line.
 const MAX_RETAINED_BUFFER_BYTES: usize = 256 << 10;

@@ -1,20 +1,20 @@
 //! Memory for data in transit: long messages, the input of COPY, and output that a client has not read yet.
 //!
-//! These charges count against the node's limit from their first byte, since a free MiB for each connection would add up to
-//! several times the limit. Input can wait in its socket, so it is admitted only while it leaves room for the statements
-//! that it starts. Its *weight* estimates their memory, and counts for this decision alone.
+//! These charges count against the node's limit from their first byte, since a free MiB for each connection would add
+//! up to several times the limit. Input can wait in its socket, so it is admitted only while it leaves room for the
+//! statements that it starts. Its *weight* estimates their memory, and counts for this decision alone.
 //!
 //! ```text
 //!   its weight is at most 1/8 of the unclaimed memory      admitted at once
 //!   otherwise it queues, and when it is the first:
 //!     the input of others weighs less than its share       admitted, if it fits
-//!     after `TURN_TIMEOUT`                                 admitted if it fits; else it queues again, up to `WAIT_TIMEOUT`
+//!     after `TURN_TIMEOUT`                                 admitted if it fits; else it queues again
 //! ```
-//! The memory may belong to statements that wait for a lock. So sessions that may hold locks have a queue of their own, with
-//! twice the share, and fail after one turn.
+//! The memory may belong to statements that wait for a lock. So sessions that may hold locks have a queue of their own,
+//! with twice the share, and fail after one turn. The others fail after `WAIT_TIMEOUT`.
 //!
-//! Output exists before it is charged, so it may overdraw the limit, which then holds back all other large work. A statement
-//! fails only if its rows would take the data in transit beyond `MAX_OVERDRAFT_FACTOR` times the limit.
+//! Output exists before it is charged, so it may overdraw the limit, which then holds back all other large work. A
+//! statement fails only if its rows would take the data in transit beyond `MAX_OVERDRAFT_FACTOR` times the limit.
 //!
 //! Invariant: input waits for all of its bytes at once, so two half-read messages never wait for each other.
 
@@ -56,7 +56,8 @@ impl TransitTotals {
     }
 }
 
-/// The sessions that wait for memory. The first of a queue holds its mutex, which is fair, for one turn and inside no other lock.
+/// The sessions that wait for memory. The first of a queue holds its mutex, which is fair, for one turn and inside no
+/// other lock.
 #[derive(Debug, Default)]
 pub(super) struct TransitQueues {
     without_locks: Mutex<()>,
@@ -105,7 +106,8 @@ impl SessionMemory {
         charge
     }
 
-    /// Checks that a statement may produce so many bytes of output. One that has committed must not fail for the output of others.
+    /// Checks that a statement may produce so many bytes of output. One that has committed must not fail for the output
+    /// of others.
     pub fn check_output(&self, bytes: usize, has_committed: bool) -> Result<()> {
         if bytes > MAX_VALUE_BYTES {
             let error = Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "a row of the result is too large");
@@ -175,10 +177,8 @@ impl TransitCharge {
         if self.is_light(size) && self.try_set(size) {
             return Ok(());
         }
-        let (queue, share) = match may_hold_locks {
-            true => (&node.queues.with_locks, 2 * node.operator_budget()),
-            false => (&node.queues.without_locks, node.operator_budget()),
-        };
+        let queue = if may_hold_locks { &node.queues.with_locks } else { &node.queues.without_locks };
+        let share = node.operator_budget() * if may_hold_locks { 2 } else { 1 };
         let deadline = runtime.now() + WAIT_TIMEOUT;
         loop {
             let _first = queue.lock().await;

@@ -1,7 +1,7 @@
 //! Long messages, which are charged to the node's memory before their rest is read.
 //!
 //! ```text
-//!   first piece ─► wait for memory ─► read the rest ─► dispatch ─► the charge ends, or goes to the unnamed portal
+//!   first piece ─► wait for memory ─► read the rest ─► dispatch ─► the charge ends, or goes to the portal
 //!                       │ 53200, 57014      │ 53200: the client stalls while memory is short
 //!                       └───────────────────┴─► the error answers the message, and the rest is ignored as CopyData
 //! ```
@@ -33,9 +33,13 @@ impl ClientConnection {
         if self.skipping || kind == frontend::COPY_DATA_TAG {
             return Ok(());
         }
-        // The unnamed statement is dropped even if the message is refused, and its memory may be needed.
-        if kind == frontend::QUERY_TAG || kind == frontend::PARSE_TAG && first.body.starts_with(&[0]) {
-            self.names.remove_statement("");
+        // The message may need the memory of the objects that it replaces, and they end even if it is refused.
+        let is_unnamed = first.body.starts_with(&[0]);
+        match kind {
+            frontend::QUERY_TAG => self.drop_unnamed_objects().await,
+            frontend::PARSE_TAG if is_unnamed => self.names.remove_statement(""),
+            frontend::BIND_TAG if is_unnamed => self.drop_unnamed_portal().await,
+            _ => {}
         }
         match self.receive_long_message(first, rest).await? {
             Ok((frame, charge)) => {
@@ -106,7 +110,6 @@ impl ClientConnection {
         if kind != frontend::QUERY_TAG {
             return self.report_if_failed(Err(error.into()));
         }
-        self.drop_unnamed_objects().await;
         let succeeded = self.fail_simple_query(&error, None)?;
         self.finish_simple_query(succeeded).await
     }

@@ -1,8 +1,8 @@
 //! The memory of a COPY FROM STDIN: the rows that wait for their batch, and the unfinished line.
 //!
-//! A batch needs a charge to grow beyond `MAX_UNCHARGED_BATCH_BYTES`. If it gets none, it is written early, so many loads
-//! share a small node without failing. A line cannot be cut, and its length is unknown until it ends. So a long line waits
-//! once, with the weight of the largest row, and its charge then grows with its bytes.
+//! A batch needs a charge to grow beyond `MAX_UNCHARGED_BATCH_BYTES`. If it gets none, it is written early, so many
+//! loads share a small node without failing. A line cannot be cut, and its length is unknown until it ends. So a long
+//! line waits once, with the weight of the largest row, and its charge then grows with its bytes.
 
 use quorate_exec::{SessionMemory, TransitCharge, TransitSize};
 use quorate_net::Runtime;

@@ -237,7 +237,8 @@ impl Session {
     }
 
     async fn copy_piece(&mut self, copy: &mut CopyIn, piece: &[u8]) -> Result<(), Error> {
-        // Binary values are decoded here, so they need the session's account. The deadline applies when rows are written.
+        // Binary values are decoded here, so they need the session's account. The deadline applies when rows are
+        // written.
         let interrupt = Interrupt::new(self.gateway.runtime.clock(), self.cancel.signals(), None);
         interrupt.watch_sync(|| copy.decode(Some(piece))).map_err(|error| with_cancel_reason(error, &self.cancel))?;
         copy.tracker.update(|progress| progress.bytes += piece.len() as u64);

@@ -172,12 +172,6 @@ impl Prepared {
         plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
     }
 
-    /// The memory of its text and types, and of the trees that are too small to carry a charge of their own.
-    pub(crate) fn uncharged_bytes(&self) -> usize {
-        let parts = self.memory_footprints().into_iter().filter(|part| !part.is_charged());
-        self.sql.len() + self.signature_bytes() + parts.map(|part| part.bytes()).sum::<usize>()
-    }
-
     /// Whether it would get the same types and columns in this committed version of the catalog.
     pub(super) fn has_same_analysis_in(&self, view: &CatalogView) -> bool {
         self.analysed.1.as_ref().is_some_and(|basis| basis.is_valid_in(view))

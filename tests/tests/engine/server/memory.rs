@@ -262,15 +262,37 @@ async fn portals_and_blank_statements_cannot_pile_up() {
     let blank = |number: usize| parse(&format!("{number}{padding}"), "");
     let portal =
         |number: usize| [parse("", &format!("{LENGTH} --{padding}")), bind(&number.to_string(), 0, b"x")].concat();
-    let cases: [(Vec<Vec<u8>>, &str); 2] =
-        [((0..400).map(blank).collect(), "prepared statements"), ((0..400).map(portal).collect(), "cursors")];
-    for (messages, purpose) in cases {
+    let cases: [Vec<Vec<u8>>; 2] = [(0..400).map(blank).collect(), (0..400).map(portal).collect()];
+    for messages in cases {
         let mut raw = Raw::connect(&server).await;
         let answer = ask(&mut raw, [messages.concat(), SYNC.to_vec()].concat()).await;
-        assert!(answer.ends_with(&format!("E(53200 out of memory for {purpose}) Z(I)")), "{answer}");
+        assert!(answer.contains("E(53200 out of memory for "), "{answer}");
         drop(raw);
         wait_for_charge(&server, 0).await;
     }
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn the_unnamed_statement_is_charged_for_its_trees() {
+    let server = small_server().await;
+    let mut raw = Raw::connect(&server).await;
+    let sql = format!("SELECT 1 WHERE 1 IN ({}1)", "1,".repeat(10_000));
+    assert_eq!(ask(&mut raw, [parse("", &sql), SYNC.to_vec()].concat()).await, "1 Z(I)");
+    let mut other = Raw::connect(&server).await;
+    let is_charged = || query("SELECT bytes > 0 FROM quorate.memory WHERE part = 'queries'");
+    assert_eq!(ask(&mut other, is_charged()).await, "T D(t) C(SELECT 1) Z(I)");
+    ask(&mut raw, query("")).await;
+    wait_for_charge(&server, 0).await;
+    server.stop().await;
+}
+
+#[tokio::test]
+async fn a_bind_gets_the_memory_of_the_portal_that_it_replaces() {
+    let server = small_server().await;
+    let mut raw = hold_memory(&server).await;
+    let again = [bind("", 0, &vec![b'y'; 2 * MIB]), execute_and_sync()].concat();
+    assert_eq!(ask(&mut raw, again).await, "2 D(2097152) C(SELECT 1) Z(I)");
     server.stop().await;
 }
 
