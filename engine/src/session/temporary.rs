@@ -15,7 +15,7 @@ use crate::error::Error;
 use parking_lot::Mutex;
 use quorate_exec::{CatalogChange, DdlContext, PlanRun, Program, run_ddl};
 use quorate_planner::binder::BindContext;
-use quorate_planner::catalog::{Schema, SchemaId, SearchPath};
+use quorate_planner::catalog::{CatalogView, Schema, SchemaId, SearchPath};
 use quorate_planner::plan::{Ddl, Plan, RequiredPrivilege};
 use quorate_planner::{compile, optimizer, parser};
 use std::collections::BTreeSet;
@@ -68,11 +68,18 @@ impl Session {
 
     /// Sets the charge for temporary objects to those that are committed.
     pub(super) fn settle_temporary_memory(&self) {
-        let Some(temporary) = &self.temporary else { return };
+        if self.temporary.is_none() {
+            return;
+        }
         let Some(newest) = self.gateway.catalog.latest() else { return };
         // The node reads the changes of a commit only when its next transaction begins.
         let is_unread = |last: &&LastCommit| last.committed.commit_id.is_some_and(|id| id.0 > newest.version());
-        let view = self.last_commit.as_ref().filter(is_unread).map_or(&newest, |last| &last.view);
+        self.resize_temporary_memory(self.last_commit.as_ref().filter(is_unread).map_or(&newest, |last| &last.view));
+    }
+
+    /// Sets the charge for temporary objects to those in a version of the catalog.
+    pub(super) fn resize_temporary_memory(&self, view: &CatalogView) {
+        let Some(temporary) = &self.temporary else { return };
         if let Err(error) = self.state.temporary_memory.lock().resize(view.temporary_schema_bytes(temporary.schema)) {
             tracing::debug!(%error, "temporary objects whose DROP was rolled back are charged later");
         }

@@ -55,7 +55,7 @@ impl<'a> KeyRedactor<'a> {
         if self.actor.can_read_all_data() {
             return trace;
         }
-        // A line that is no step continues a value with a line break.
+        // Earlier releases record line breaks in values, so a line that is no step continues a value.
         let mut lines = trace.split('\n');
         let heading = lines.next().map(str::to_owned);
         let steps = lines.filter(|line| is_trace_step(line)).map(hide_values_in_step);
@@ -98,7 +98,9 @@ pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
 /// The text of a key that is kept for monitors to read later: without its values if the table has row security.
 pub fn recorded_key_text(view: &CatalogView, key: &[u8]) -> String {
     let is_open = |table: &Arc<Table>| !with_ancestors(view, table).any(|table| table.security.enabled);
-    text_of(view, key, !is_user_key(key) || table_of_key(view, key).is_some_and(is_open))
+    let text = text_of(view, key, !is_user_key(key) || table_of_key(view, key).is_some_and(is_open));
+    // A trace has one line for each step.
+    if text.contains('\n') { text.replace('\n', "\\n") } else { text }
 }
 
 /// Whether a key is that of a table, and not the system's own.

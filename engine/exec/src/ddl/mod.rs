@@ -166,8 +166,7 @@ async fn run_outside_txn_block(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> R
             || !backfill::closing::is_small_and_idle(&mut ddl_context.context, table).await?)
     {
         // The build commits in steps, so it is refused before it begins.
-        let facts = &ddl_context.context.env.facts;
-        limits::refuse_full_catalog(facts, &facts.catalog)?;
+        limits::admit_addition(&ddl_context.context.env.facts, table.schema)?;
         backfill::online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
         return Ok(CatalogChange::default());
     }
@@ -288,7 +287,7 @@ async fn change_catalog_version(
     }
     let CatalogWriter { temporary, changes_access, .. } = writer;
     let change = CatalogChange { view: writer.finish().await?, rows, splits, temporary, changes_access };
-    limits::admit_statement(&ddl_context.context.env.facts, ddl, &view, &change)?;
+    limits::admit_statement(&ddl_context.context.env.facts, ddl, ddl_context.in_block, &view, &change)?;
     Ok(change)
 }
 

@@ -60,7 +60,7 @@ pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template
     restoration.reset_database_attributes(catalog, owner, new.is_template);
     let change = restoration.write_descriptors(context).await?;
     if let Some(after) = &change.view {
-        limits::check_catalog_size(&facts, catalog, after)?;
+        limits::check_permanent_objects(&facts, after)?;
     }
     Ok(change)
 }

@@ -11,7 +11,7 @@ use quorate_txn::{Client, SessionLocks, TxnId};
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 /// The memory of an advisory lock: in its session, in the transaction that holds it, and at the leader of its range.
 const ADVISORY_LOCK_BYTES: usize = 2_560;
@@ -38,6 +38,8 @@ pub struct SessionState {
     pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotLockGuard>>>,
     /// The charge for the objects in its temporary schema. Only the session itself takes this lock, and never across a wait.
     pub temporary_memory: parking_lot::Mutex<MemoryCharge>,
+    /// The bytes of catalog entries that it has written beyond the node's limit of versions (`ddl/limits.rs`).
+    pub(crate) catalog_overdraft: AtomicUsize,
     /// The charge for its advisory locks, locked in the same way.
     lock_memory: parking_lot::Mutex<MemoryCharge>,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
@@ -95,6 +97,7 @@ impl SessionState {
             notes,
             temporary_slots: Default::default(),
             temporary_memory: memory.reserve("temporary objects").into(),
+            catalog_overdraft: AtomicUsize::new(0),
             lock_memory: memory.reserve("advisory locks").into(),
             transaction_id: AtomicU64::new(0),
             last_commit: AtomicU64::new(0),

@@ -52,6 +52,8 @@ pub struct StatisticsCache {
     sample_limit: OnceLock<u64>,
     /// The node's limit for the bytes of the values in all statistics, if it has one.
     value_limit: OnceLock<u64>,
+    /// An upper bound for those bytes, which spares their sum while it is below the limit. It changes under the lock.
+    value_bytes_bound: AtomicU64,
 }
 
 #[derive(Debug, Default)]
@@ -184,6 +186,9 @@ impl StatisticsCache {
     /// Drops the values of the largest statistics until the others fit the limit.
     fn enforce_value_limit(&self, tables: &mut BTreeMap<TableId, TableStatisticsEntry>) {
         let Some(limit) = self.value_limit.get() else { return };
+        if self.value_bytes_bound.load(Ordering::Relaxed) <= *limit {
+            return;
+        }
         let mut bytes: u64 = tables.values().map(|entry| entry.value_bytes).sum();
         while bytes > *limit
             && let Some(largest) = tables.values_mut().max_by_key(|entry| entry.value_bytes)
@@ -192,6 +197,7 @@ impl StatisticsCache {
             let counts = largest.statistics.as_deref().map(TableStatistics::without_values);
             self.replace(largest, counts);
         }
+        self.value_bytes_bound.store(bytes, Ordering::Relaxed);
     }
 
     pub(crate) fn sample_bytes(&self) -> usize {
@@ -318,6 +324,7 @@ impl StatisticsCache {
 
     fn replace(&self, entry: &mut TableStatisticsEntry, statistics: Option<TableStatistics>) {
         entry.value_bytes = statistics.as_ref().map_or(0, value_bytes);
+        self.value_bytes_bound.fetch_add(entry.value_bytes, Ordering::Relaxed);
         entry.statistics = statistics.map(Arc::new);
         entry.epoch = self.version.fetch_add(1, Ordering::Release) + 1;
     }

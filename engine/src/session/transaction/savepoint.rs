@@ -149,6 +149,9 @@ impl Session {
         }
         block.failed = false;
         let revive = block.txn.is_none();
+        if let Some(view) = block.view.clone() {
+            self.resize_temporary_memory(&view);
+        }
         self.settings = settings;
         self.settings_changed();
         if revive {

@@ -107,7 +107,8 @@ async fn temporary_objects_are_charged_until_they_are_dropped_or_rolled_back() {
         (&["begin", "savepoint s", create, "rollback to s", "commit"], 0),
         (&[create], 1),
         (&["begin", "drop table t", "rollback"], 1),
-        (&["drop table t"], 0),
+        (&["begin", "savepoint s", "discard temp", "rollback to s"], 1),
+        (&["commit", "drop table t"], 0),
     ] {
         run_all(&mut session, statements).await;
         assert_eq!(charged_mib(&node).await, mib, "{statements:?}");
@@ -161,9 +162,10 @@ async fn only_superusers_fill_the_catalog_beyond_its_limit() {
 
     let beyond = text_of_round(commented, MAX_ROUNDS, 2_000_000);
     run_all(&mut connect_as(&node, "root").await, &[&beyond]).await;
-    for sql in ["create temp table t ()", "create index concurrently on own.t0 (a)", "alter role app set a.b = 1"] {
+    for sql in ["create table own.u ()", "create index concurrently on own.t0 (a)", "alter role app set a.b = 1"] {
         assert_eq!(first_refusal(&mut app, sql, 0).await, full, "{sql}");
     }
+    run_all(&mut app, &["create temp table t (a int primary key)", "create temp table u ()"]).await;
     let freeing = [
         "revoke all on own.t0 from app",
         "alter role app reset all",
@@ -177,12 +179,46 @@ async fn only_superusers_fill_the_catalog_beyond_its_limit() {
 
 #[tokio::test]
 #[ignore = "slow: .ci/run runs it"]
+async fn the_temporary_objects_of_all_sessions_have_a_limit_of_their_own() {
+    let node = small_node(64 << 20).await;
+    let mut sessions = [connect_as(&node, "app").await, connect_as(&node, "app").await];
+    let commented = "create temp table t# (); comment on table t# is 'LONG'";
+    for round in 0..5 {
+        run_all(&mut sessions[0], &[&text_of_round(commented, round, 2_000_000)]).await;
+    }
+    assert_eq!(
+        first_refusal(&mut sessions[1], commented, 2_000_000).await,
+        "ERROR 53200: out of memory for temporary objects"
+    );
+    assert!(answer(&mut sessions[1], "table t3").await.starts_with("ERROR 42P01"));
+    run_all(
+        &mut sessions[1],
+        &[&text_of_round("create table own.t (); comment on table own.t is 'LONG'", 0, 2_000_000)],
+    )
+    .await;
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn old_versions_of_the_catalog_are_limited() {
     let node = small_node(64 << 20).await;
+    node.gateway().client.set_write_memory_limit(64 << 20);
     let mut app = connect_as(&node, "app").await;
     let refusal = "ERROR 53200: out of memory for versions of the catalog";
     run_all(&mut app, &["create temp table t ()", "begin"]).await;
     assert_eq!(first_refusal(&mut app, "savepoint s; comment on table t is '#LONG'", 1_000_000).await, refusal);
+
+    // A savepoint also keeps the record that RESET replaces.
+    run_all(&mut connect_as(&node, "root").await, &["create user admin createrole"]).await;
+    run_all(&mut app, &["rollback to s"]).await;
+    let resets = "savepoint s; alter role app reset all;".repeat(50);
+    assert_eq!(first_refusal(&mut app, &resets, 0).await, refusal);
+    run_all(&mut app, &["rollback to s"]).await;
+
+    // Other sessions go on.
+    run_all(&mut connect_as(&node, "admin").await, &["create user other", "alter role other nologin"]).await;
+    run_all(&mut connect_as(&node, "app").await, &["create table own.t (a int)"]).await;
     run_all(&mut app, &["rollback"]).await;
 
     // Statements and held cursors keep the tables that they use, and no others.

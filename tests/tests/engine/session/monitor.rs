@@ -172,7 +172,8 @@ async fn recorded_keys_show_their_values_only_to_readers_of_all_data() {
     // Only some commits are sampled.
     let sampled = "select count(*) > 0 from quorate.commit_steps where key like '/login/%'";
     for number in 0.. {
-        run_all(&mut root, &[&format!("insert into login values (E'secret/{number} (secret ms)\\n  +secret')")]).await;
+        run_all(&mut root, &[&format!("insert into login values (E'secret/{number} (secret ms)\\n  +0.1 ms secret')")])
+            .await;
         if rows(&mut root, sampled).await == "t" {
             break;
         }

@@ -9,7 +9,7 @@
 
 use super::CatalogView;
 use super::changes::split_diff_item;
-use crate::catalog::{Column, Index, SchemaId, SharedDescriptor};
+use crate::catalog::{Column, Index, RoleId, SchemaId, SharedDescriptor};
 use imbl::OrdMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -86,8 +86,7 @@ impl CatalogSizes {
 
     /// Removes the sizes of all entries with these ids.
     pub(super) fn remove_ids(&mut self, ids: &RangeInclusive<u32>) {
-        let keys = (*ids.start(), CatalogEntryKind::Descriptor)..=(*ids.end(), CatalogEntryKind::Comment(u32::MAX));
-        for key in Vec::from_iter(self.entries.range(keys).map(|(key, _)| *key)) {
+        for key in Vec::from_iter(self.entries.range(entry_keys(ids)).map(|(key, _)| *key)) {
             self.set(key, None);
         }
     }
@@ -116,6 +115,32 @@ impl CatalogView {
         self.sizes.set((id, kind), Some(Arc::new(EntrySize { bytes, schema, of_all_versions })));
     }
 
+    /// Replaces the entries with these ids by those of an `older` version where they are equal. A node reads the
+    /// neighbours of a changed entry again, and each idle session would otherwise keep its own copy of them.
+    pub(super) fn share_equal_entries(&mut self, older: &CatalogView, ids: &RangeInclusive<u32>) {
+        for (key @ (id, kind), old_size) in older.sizes.entries.range(entry_keys(ids)) {
+            if self.sizes.entries.get(key).is_none_or(|size| size.bytes != old_size.bytes) {
+                continue;
+            }
+            let is_shared = match kind {
+                CatalogEntryKind::Descriptor => older
+                    .descriptor(*id)
+                    .is_some_and(|old| share_if_equal(&mut self.descriptors, &older.descriptors, &(old.tag(), *id))),
+                // The record of a role is part of its descriptor, which comes first.
+                CatalogEntryKind::Record if older.role(RoleId(*id)).is_some() => {
+                    self.descriptor(*id) == older.descriptor(*id)
+                }
+                CatalogEntryKind::Record => share_if_equal(&mut self.ownerships, &older.ownerships, id),
+                CatalogEntryKind::Comment(column) => {
+                    share_if_equal(&mut self.comments, &older.comments, &(*id, *column))
+                }
+            };
+            if is_shared {
+                self.sizes.set(*key, Some(old_size.clone()));
+            }
+        }
+    }
+
     /// The memory of this version, in bytes.
     pub fn memory_bytes(&self) -> usize {
         self.sizes.total
@@ -132,10 +157,28 @@ impl CatalogView {
         self.sizes.of_all_versions.load(Ordering::Relaxed).saturating_sub(self.sizes.total)
     }
 
+    /// The memory of the entries that this version has added to `before`, or replaced in it.
+    pub fn bytes_written_since(&self, before: &CatalogView) -> usize {
+        let changes = before.sizes.entries.diff(&self.sizes.entries).map(split_diff_item);
+        changes.filter_map(|(_, _, new)| new).map(|new| new.bytes).sum()
+    }
+
     /// The size of a descriptor, for a holder that keeps the descriptor without its version.
     pub(in crate::catalog) fn descriptor_size(&self, id: u32) -> Option<Arc<EntrySize>> {
         self.sizes.entries.get(&(id, CatalogEntryKind::Descriptor)).cloned()
     }
+}
+
+/// The keys of all entries with these ids.
+fn entry_keys(ids: &RangeInclusive<u32>) -> RangeInclusive<(u32, CatalogEntryKind)> {
+    (*ids.start(), CatalogEntryKind::Descriptor)..=(*ids.end(), CatalogEntryKind::Comment(u32::MAX))
+}
+
+/// Replaces a value by the older one if they are equal, and returns whether they are.
+fn share_if_equal<K: Ord + Clone, V: PartialEq + Clone>(map: &mut OrdMap<K, V>, older: &OrdMap<K, V>, key: &K) -> bool {
+    let Some(old) = older.get(key).filter(|old| map.get(key) == Some(*old)) else { return false };
+    map.insert(key.clone(), old.clone());
+    true
 }
 
 /// The memory of the parts of a table that are far larger than their stored form.

@@ -176,6 +176,7 @@ impl CatalogView {
         records.into_iter().for_each(|(id, record)| view.set_record(id, record));
         comments.iter().for_each(|(id, column, text)| view.set_comment(*id, *column, Some(text)));
         stored_bytes.into_iter().for_each(|(id, kind, bytes)| view.count_entry(id, kind, bytes));
+        changed.iter().for_each(|ids| view.share_equal_entries(self, ids));
         view
     }
 
