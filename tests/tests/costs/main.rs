@@ -100,6 +100,8 @@ fn profiles(test: &str, function: &str, names: &[&str]) -> Vec<u64> {
         .arg(std::env::current_exe().unwrap())
         .args(["--include-ignored", "--exact", test])
         .env_remove("UPDATE_GOLDEN")
+        // Callgrind can take the switch to a new stack segment for a return, and end the profile early.
+        .env("RUST_MIN_STACK", (16 << 20).to_string())
         .output()
         .unwrap();
     let of_call = |(name, number): (&&str, usize)| {

@@ -155,7 +155,8 @@ impl Session {
         self.refuse_in_failed_transaction(&statement.kind)?;
         let mode = self.standalone_mode(&statement.kind, mode)?;
         let place = (statement.start, statement.end);
-        let prepared = match self.analyse_audited(sql.clone(), statement, Vec::new()).await {
+        // Boxed, since the future of every text would otherwise have room for it.
+        let prepared = match Box::pin(self.analyse_audited(sql.clone(), statement, Vec::new())).await {
             Ok(prepared) if prepared.param_types.is_empty() => prepared,
             refused => {
                 let other = refused.err().filter(|error| !error.is(SqlState::INDETERMINATE_DATATYPE));
