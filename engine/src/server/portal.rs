@@ -107,7 +107,8 @@ impl ProtocolStatement {
             return Ok(declaration);
         }
         let declaration = session.declaration_for_portal(query);
-        let charge = session.charge_statement(&declaration, 0)?;
+        // The plan of a DECLARE holds that of its query, which its footprint leaves out.
+        let charge = session.charge_statement(&declaration, query.all_tree_bytes())?;
         Ok(&self.declaration.get_or_init(|| (declaration, charge)).0)
     }
 }

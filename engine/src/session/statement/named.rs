@@ -43,11 +43,15 @@ fn tree_bytes(footprint: &MemoryFootprint) -> usize {
 }
 
 impl Prepared {
-    /// Charges an account for the statement's types and trees, and for `text_bytes`.
-    fn charge_to(&self, account: &Arc<SessionMemory>, text_bytes: usize) -> Result<StatementCharge, Error> {
-        let trees: usize = self.memory_footprints().iter().map(tree_bytes).sum();
+    /// The memory of its syntax tree and its plans, as far as they are not charged by themselves.
+    pub(crate) fn all_tree_bytes(&self) -> usize {
+        self.memory_footprints().iter().map(tree_bytes).sum()
+    }
+
+    /// Charges an account for the statement's types and trees, and for `more_bytes`, such as its text.
+    fn charge_to(&self, account: &Arc<SessionMemory>, more_bytes: usize) -> Result<StatementCharge, Error> {
         let mut charge = account.reserve("prepared statements");
-        charge.grow(size_of::<Prepared>() + self.signature_bytes() + text_bytes + trees)?;
+        charge.grow(size_of::<Prepared>() + self.signature_bytes() + more_bytes + self.all_tree_bytes())?;
         Ok(Arc::new(Mutex::new(charge)))
     }
 
@@ -90,19 +94,19 @@ impl Session {
     }
 
     /// Charges a statement that is kept, unless another holder has done so.
-    pub(crate) fn charge_statement(&self, prepared: &Prepared, text_bytes: usize) -> Result<StatementCharge, Error> {
+    pub(crate) fn charge_statement(&self, prepared: &Prepared, more_bytes: usize) -> Result<StatementCharge, Error> {
         if let Some(charge) = prepared.charge.lock().upgrade() {
             return Ok(charge);
         }
         let is_shared = prepared.is_shared.load(Ordering::Relaxed);
         let account = if is_shared { &self.gateway.shared_memory } else { &self.memory };
-        match prepared.charge_to(account, text_bytes) {
+        match prepared.charge_to(account, more_bytes) {
             Ok(charge) => {
                 *prepared.charge.lock() = Arc::downgrade(&charge);
                 Ok(charge)
             }
             // A session that holds little goes on beside one that has taken all memory.
-            Err(_) if is_shared => prepared.charge_to(&self.memory, text_bytes),
+            Err(_) if is_shared => prepared.charge_to(&self.memory, more_bytes),
             Err(error) => Err(error),
         }
     }
