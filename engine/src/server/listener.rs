@@ -3,20 +3,14 @@
 //! Shutting down goes in steps: no new connections; sessions outside of a transaction are told 57P01 and end; the others may
 //! finish within a grace period; then what runs is cancelled; then tasks that still live are dropped.
 
-use super::certificate::ServerCertificates;
-use super::client_certificate::ClientAuthorities;
 use super::descriptors::{self, FdClientAllowance};
-use super::entry::ClientAdmission;
-use super::options::{ProxyOptions, ServerOptions};
-use super::password::PasswordAuthenticator;
-use super::pending::PendingLogins;
-use super::registry::ConnectionRegistry;
+use super::login::ClientAdmission;
+use super::options::ServerOptions;
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use quorate_exec::cluster::TrustPolicy;
-use quorate_exec::hba::IpNetwork;
 use quorate_net::runtime::JoinHandle;
 use quorate_types::interrupt::LONG_WORK_THRESHOLD;
 use std::net::SocketAddr;
@@ -82,52 +76,11 @@ impl Listener {
     /// that do not yield one; [`ErrorKind::Io`] if the port is taken.
     #[crate::boxed]
     pub async fn bind(address: SocketAddr, gateway: Arc<Gateway>, options: ServerOptions) -> Result<Listener> {
-        let is_far = !address.ip().to_canonical().is_loopback();
-        let proxy_address = options.proxy.as_ref().map(|proxy| proxy.address);
-        let balancers = options.proxy.as_ref().map(parse_balancers).transpose()?.unwrap_or_default();
-
-        // Load the certificates.
-        let certificates = ServerCertificates::new(&gateway, &options).await?;
-        if certificates.is_none() && (is_far || proxy_address.is_some() || options.client_authority.is_some()) {
-            let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
-            let hint = "Give the node a network, or the listener a certificate; or listen on 127.0.0.1.";
-            return Err(Error::of_kind(ErrorKind::Config, message).with_hint(hint));
-        }
-        let authorities = match options.client_authority.clone() {
-            Some(files) => Some(ClientAuthorities::load(gateway.runtime.clone(), files).await?),
-            None => None,
-        };
-
-        // Open the ports.
-        let mut ports = Ports { direct: bind_port(address)?, proxy: None };
-        if let Some(address) = proxy_address {
-            ports.proxy = Some(bind_port(address)?);
-        }
-
-        // A port for load balancers makes the node one that others can reach. Only `trust_loopback` outweighs that.
-        let trust = if is_far || options.require_passwords {
-            TrustPolicy::Never
-        } else if options.trust_loopback {
-            TrustPolicy::Always
-        } else if proxy_address.is_some() {
-            TrustPolicy::Never
-        } else {
-            TrustPolicy::AsTheCluster
-        };
-        gateway.cluster.note_listener(trust);
-        let entry = ClientAdmission {
-            registry: Arc::new(ConnectionRegistry::new(&options)),
-            pending: PendingLogins::new(gateway.runtime.clone()),
-            certificates,
-            authorities,
-            balancers,
-            passwords: PasswordAuthenticator::new(gateway.clone()),
-            trust,
-            address: address.ip(),
-            gateway,
-            options,
-        };
-        Listener::serve(ports, entry)
+        let entry = ClientAdmission::new(address, gateway, options).await?;
+        let direct = bind_port(address)?;
+        let proxy = entry.options.proxy.as_ref().map(|proxy| bind_port(proxy.address)).transpose()?;
+        entry.gateway.cluster.note_listener(entry.trust);
+        Listener::serve(Ports { direct, proxy }, entry)
     }
 
     fn serve(ports: Ports, entry: ClientAdmission) -> Result<Listener> {
@@ -210,18 +163,6 @@ impl std::fmt::Debug for Listener {
     }
 }
 
-fn parse_balancers(proxy: &ProxyOptions) -> Result<Vec<IpNetwork>> {
-    let config_error =
-        |message| Error::of_kind(ErrorKind::Config, message).with_hint("Name it as 10.0.0.9 or 10.0.0.0/28.");
-    if proxy.balancers.is_empty() {
-        return Err(config_error(format!("no load balancer may connect to {}", proxy.address)));
-    }
-    let parse = |text: &String| {
-        text.parse().map_err(|_| config_error(format!("\"{text}\" is not the address of a load balancer")))
-    };
-    proxy.balancers.iter().map(parse).collect()
-}
-
 fn bind_port(address: SocketAddr) -> Result<TcpListener> {
     let bind = || {
         let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
@@ -280,7 +221,7 @@ fn log_panic(ended: std::result::Result<(), tokio::task::JoinError>) {
 /// Accepts one connection and starts its task.
 async fn accept(ports: &Ports, shared: &Arc<ListenerState>) -> Option<JoinHandle<()>> {
     let runtime = &shared.entry.gateway.runtime;
-    let place = shared.entry.pending.reserve_place().await;
+    let place = shared.entry.reserve_place().await;
     let surplus = shared.surplus.clone().acquire_owned().await.ok()?;
     let (stream, is_proxied) = match ports.accept().await {
         Ok(accepted) => accepted,

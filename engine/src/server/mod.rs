@@ -2,11 +2,8 @@
 //!
 //! ```text
 //!  Listener ── accept ──► task per connection
-//!                           entry       from a socket to a session:
-//!                              startup.rs       SSLRequest, TLS at once, StartupMessage
-//!                              certificate.rs   what clients are shown; socket.rs: plain or TLS
-//!                              password.rs      logins by scram.rs; login_throttle.rs slows down guessing; first_password.rs sets that of root
-//!                              registry.rs      bounds of sessions; descriptors.rs: that of open files
+//!                           login/      from a socket (socket.rs: plain or TLS) to a session; first_password.rs
+//!                           registry    bounds of sessions; descriptors.rs: that of open files
 //!                           connection  one message after the other:
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
 //!                                                         replication/  its commands, with replication=database
@@ -16,7 +13,7 @@
 //!                              CopyData CopyDone CopyFail copy.rs       while COPY FROM STDIN wants data
 //!  second connection: CancelRequest ──► gateway ──► the session, here or on another node
 //!
-//!  bytes in  ─► input.rs (frames) ─► frontend.rs (borrowed messages) ─► params.rs (values)
+//!  bytes in  ─► input/ (frames) ─► frontend.rs (borrowed messages) ─► params.rs (values)
 //!  bytes out ◄─ output.rs (one buffer) ◄─ backend.rs (messages), encode.rs (values)   encoding.rs: both ways
 //! ```
 //!
@@ -27,13 +24,10 @@
 //! needs a password, and other machines TLS; access rules in the format of `pg_hba.conf` narrow that.
 //!
 //! Invariant: bytes of a client never panic. Beyond a small buffer each way, their memory is charged to the session.
-//! Invariant: a client that has not logged in can send only small messages.
 //! Invariant: a connection that panics ends alone.
 //! Invariant: this module never runs a statement by itself; [`crate::session::Session`] does.
 
 mod backend;
-mod certificate;
-mod client_certificate;
 mod connection;
 mod copy;
 mod descriptors;
@@ -41,39 +35,29 @@ mod disconnect;
 mod early_start;
 mod encode;
 mod encoding;
-mod entry;
 mod extended;
 mod first_password;
 mod frontend;
 mod function_call;
 mod input;
 mod listener;
-mod login_throttle;
+mod login;
 mod options;
 mod output;
 mod params;
-mod password;
-mod pending;
 mod portal;
-mod proxy;
 mod registry;
 mod replication;
-mod scram;
 mod simple;
 mod socket;
-mod startup;
 
-#[cfg(feature = "http")]
-pub(crate) use certificate::{LoadedCertificate, ServerCertificates};
 pub use descriptors::raise_file_limit;
-#[doc(hidden)]
-pub use entry::serve_simulated;
 pub use listener::Listener;
+#[doc(hidden)]
+pub use login::serve_simulated;
 #[cfg(feature = "http")]
-pub(crate) use login_throttle::FailedLogins;
+pub(crate) use login::{FailedLogins, LoadedCertificate, MAX_UNCROWDED_CONNECTIONS, ServerCertificates};
 pub use options::{CertificateFiles, ClientAuthorityFiles, ProxyOptions, ServerOptions};
-#[cfg(feature = "http")]
-pub(crate) use pending::MAX_UNCROWDED_CONNECTIONS;
 
 #[cfg(test)]
 mod tests;

@@ -10,12 +10,12 @@
 
 use super::certificate::{ALPN_PROTOCOL, LoadedCertificate, ServerCertificates};
 use super::client_certificate::{ClientAuthorities, common_name, refused_certificate_error};
-use super::disconnect::{ConnectionResult, Disconnect};
-use super::frontend::{parse_startup_pairs, protocol_violation_error};
-use super::input::{MAX_SMALL_MESSAGE_BYTES, check_length};
 use super::proxy::read_proxy_header;
-use super::socket::Socket;
 use crate::error::{Error, Result, SqlState};
+use crate::server::disconnect::{ConnectionResult, Disconnect};
+use crate::server::frontend::{parse_startup_pairs, protocol_violation_error};
+use crate::server::input::{MAX_SMALL_MESSAGE_BYTES, check_length};
+use crate::server::socket::Socket;
 use bytes::{Buf, Bytes};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -243,7 +243,7 @@ impl StartupParameters {
             "replication" if value == "database" => self.replicates = true,
             "replication" => match quorate_exec::settings::parse_boolean(value) {
                 Some(false) => self.replicates = false,
-                Some(true) => return Err(super::replication::physical_replication_error()),
+                Some(true) => return Err(crate::server::replication::physical_replication_error()),
                 None => {
                     let message = format!("invalid value for parameter \"replication\": \"{value}\"");
                     return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));

@@ -8,8 +8,8 @@
 //!
 //! Invariant: a certificate that cannot be replaced stays in use, and the reason is logged once.
 
-use super::options::{CertificateFiles, ServerOptions};
 use crate::error::{Error, ErrorKind, Result};
+use crate::server::options::{CertificateFiles, ServerOptions};
 use crate::session::Gateway;
 use parking_lot::Mutex;
 use quorate_net::identity::{SERVER_VALIDITY, ServerCertificate, check_server_name};

@@ -1,4 +1,4 @@
-//! From a socket to a session: the startup request, authentication, and connection limits.
+//! Decides whether and how a client logs in, and starts its session.
 //!
 //! ```text
 //!                       on this machine                           elsewhere
@@ -12,18 +12,18 @@
 
 use super::certificate::ServerCertificates;
 use super::client_certificate::ClientAuthorities;
-use super::connection::{ClientConnection, send_fatal_error};
-use super::descriptors::FdClientAllowance;
-use super::disconnect::{ConnectionResult, Disconnect};
-use super::input::MessageReader;
-use super::options::ServerOptions;
-use super::output::MessageWriter;
 use super::password::{PasswordAuthenticator, UnverifiedLogin};
 use super::pending::{PendingLogin, PendingLogins};
-use super::registry::{ConnectionRegistry, RegistrationGuard};
-use super::socket::split;
 use super::startup::{ClientOrigin, ConnectionPurpose, NewClient, StartupParameters};
-use crate::error::{Error, SqlState};
+use crate::error::{Error, ErrorKind, SqlState};
+use crate::server::connection::{ClientConnection, send_fatal_error};
+use crate::server::descriptors::FdClientAllowance;
+use crate::server::disconnect::{ConnectionResult, Disconnect};
+use crate::server::input::MessageReader;
+use crate::server::options::{ProxyOptions, ServerOptions};
+use crate::server::output::MessageWriter;
+use crate::server::registry::{ConnectionRegistry, RegistrationGuard};
+use crate::server::socket::split;
 use crate::session::{Gateway, Session, StartupParams};
 use quorate_exec::audit::{AuditEvent, AuditLine};
 use quorate_exec::cluster::TrustPolicy;
@@ -31,7 +31,7 @@ use quorate_exec::hba::{AuthMethod, HbaConnection, IpNetwork};
 use quorate_exec::monitor::ClientPeer;
 use quorate_exec::settings::SettingUnit;
 use socket2::{SockRef, TcpKeepalive};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,22 +43,22 @@ use tokio::time::Instant;
 const TCP_KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
 
 /// The state needed to admit clients.
-pub(super) struct ClientAdmission {
-    pub(super) gateway: Arc<Gateway>,
-    pub(super) options: ServerOptions,
-    pub(super) registry: Arc<ConnectionRegistry>,
-    pub(super) pending: PendingLogins,
+pub(in crate::server) struct ClientAdmission {
+    pub(in crate::server) gateway: Arc<Gateway>,
+    pub(in crate::server) options: ServerOptions,
+    pub(in crate::server) registry: Arc<ConnectionRegistry>,
+    pending: PendingLogins,
     /// None if there is no TLS.
-    pub(super) certificates: Option<ServerCertificates>,
+    certificates: Option<ServerCertificates>,
     /// None if clients are not asked for certificates.
-    pub(super) authorities: Option<ClientAuthorities>,
+    authorities: Option<ClientAuthorities>,
     /// The networks from which the PROXY protocol is accepted.
-    pub(super) balancers: Vec<IpNetwork>,
-    pub(super) passwords: PasswordAuthenticator,
+    balancers: Vec<IpNetwork>,
+    passwords: PasswordAuthenticator,
     /// The trust in clients that come through no load balancer.
-    pub(super) trust: TrustPolicy,
+    pub(in crate::server) trust: TrustPolicy,
     /// The address that the listener is bound to.
-    pub(super) address: IpAddr,
+    address: IpAddr,
 }
 
 /// A client that has sent its startup request.
@@ -95,14 +95,64 @@ pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgcl
         gateway,
         options,
     };
-    let place = entry.pending.reserve_place().await;
+    let place = entry.reserve_place().await;
     let served = entry.receive(NewClient::local(stream), place, FdClientAllowance::UNLIMITED);
     quorate_types::interrupt::allow_thread_handover(served).await;
 }
 
 impl ClientAdmission {
+    /// The admission of a listener on `address`, with its certificates loaded.
+    pub(in crate::server) async fn new(
+        address: SocketAddr,
+        gateway: Arc<Gateway>,
+        options: ServerOptions,
+    ) -> Result<ClientAdmission, Error> {
+        let is_far = !address.ip().to_canonical().is_loopback();
+        let balancers = options.proxy.as_ref().map(parse_balancers).transpose()?.unwrap_or_default();
+
+        // Load the certificates.
+        let certificates = ServerCertificates::new(&gateway, &options).await?;
+        if certificates.is_none() && (is_far || options.proxy.is_some() || options.client_authority.is_some()) {
+            let message = format!("cannot listen on {address}: other machines need TLS, and there is no certificate");
+            let hint = "Give the node a network, or the listener a certificate; or listen on 127.0.0.1.";
+            return Err(Error::of_kind(ErrorKind::Config, message).with_hint(hint));
+        }
+        let authorities = match options.client_authority.clone() {
+            Some(files) => Some(ClientAuthorities::load(gateway.runtime.clone(), files).await?),
+            None => None,
+        };
+
+        // A port for load balancers makes the node one that others can reach. Only `trust_loopback` outweighs that.
+        let trust = if is_far || options.require_passwords {
+            TrustPolicy::Never
+        } else if options.trust_loopback {
+            TrustPolicy::Always
+        } else if options.proxy.is_some() {
+            TrustPolicy::Never
+        } else {
+            TrustPolicy::AsTheCluster
+        };
+        Ok(ClientAdmission {
+            registry: Arc::new(ConnectionRegistry::new(&options)),
+            pending: PendingLogins::new(gateway.runtime.clone()),
+            certificates,
+            authorities,
+            balancers,
+            passwords: PasswordAuthenticator::new(gateway.clone()),
+            trust,
+            address: address.ip(),
+            gateway,
+            options,
+        })
+    }
+
+    /// Waits until there is room for another client that has not logged in.
+    pub(in crate::server) async fn reserve_place(&self) -> OwnedSemaphorePermit {
+        self.pending.reserve_place().await
+    }
+
     /// Serves a client until either side ends the connection.
-    pub(super) async fn serve(
+    pub(in crate::server) async fn serve(
         &self,
         socket: TcpStream,
         is_proxied: bool,
@@ -313,6 +363,18 @@ impl ClientAdmission {
         self.while_pending(client.deadline, &client.pending, checked).await??;
         Ok("scram-sha-256")
     }
+}
+
+fn parse_balancers(proxy: &ProxyOptions) -> Result<Vec<IpNetwork>, Error> {
+    let config_error =
+        |message| Error::of_kind(ErrorKind::Config, message).with_hint("Name it as 10.0.0.9 or 10.0.0.0/28.");
+    if proxy.balancers.is_empty() {
+        return Err(config_error(format!("no load balancer may connect to {}", proxy.address)));
+    }
+    let parse = |text: &String| {
+        text.parse().map_err(|_| config_error(format!("\"{text}\" is not the address of a load balancer")))
+    };
+    proxy.balancers.iter().map(parse).collect()
 }
 
 /// Logs a refusal, with the role and the database if the client has named them.

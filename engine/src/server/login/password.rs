@@ -12,15 +12,15 @@
 //!
 //! Invariant: neither a password nor a proof of one is ever logged.
 
-use super::disconnect::{ConnectionResult, Disconnect};
-use super::frontend::{self, parse_sasl_initial_response, protocol_violation_error};
-use super::input::{Frame, MessageReader};
-use super::login_throttle::FailedLogins;
-use super::output::MessageWriter;
 use super::pending::PendingLogin;
 use super::scram::{self, ScramExchange};
 use super::startup::ClientOrigin;
+use super::throttle::FailedLogins;
 use crate::error::{Error, Result, SqlState};
+use crate::server::disconnect::{ConnectionResult, Disconnect};
+use crate::server::frontend::{self, parse_sasl_initial_response, protocol_violation_error};
+use crate::server::input::{Frame, MessageReader};
+use crate::server::output::MessageWriter;
 use crate::session::{Gateway, Session};
 use quorate_exec::password::{self, DEFAULT_ITERATIONS, SALT_BYTES, Verifier};
 use ring::hmac;

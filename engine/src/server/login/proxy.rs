@@ -9,8 +9,8 @@
 //!
 //! Invariant: no byte after the header is read, and no length in it decides an allocation.
 
-use super::disconnect::{ConnectionResult, Disconnect};
 use crate::error::{Error, SqlState};
+use crate::server::disconnect::{ConnectionResult, Disconnect};
 use std::net::{IpAddr, SocketAddr};
 use tokio::io::{AsyncRead, AsyncReadExt};
 

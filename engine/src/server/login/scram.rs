@@ -9,8 +9,8 @@
 //! The GS2 header is `n,,` without channel binding, `y,,` if the client believes that the server has none, and
 //! `p=tls-server-end-point,,` with it. As in PostgreSQL, it cannot name an authorization identity.
 
-use super::frontend::protocol_violation_error;
 use crate::error::{Error, Result, SqlState};
+use crate::server::frontend::protocol_violation_error;
 use quorate_exec::password::{KEY_BYTES, Verifier};
 use quorate_function::encode::{base64_decode, base64_encode};
 

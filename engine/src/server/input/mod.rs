@@ -10,7 +10,7 @@
 //! ```text
 //!   Q 100004 [40000 bytes] ...   ─►   piece: Q [40000 bytes]    buffer: d 60004 ...
 //! ```
-//! So the reader keeps no state for a long message. COPY takes the pieces as its data, and `input/long.rs` collects
+//! So the reader keeps no state for a long message. COPY takes the pieces as its data, and `long.rs` collects
 //! those of other messages. If it gives up, the connection ignores the rest, as it does all CopyData outside of a COPY.
 //!
 //! Invariant: the rest of a message is never read as a statement.

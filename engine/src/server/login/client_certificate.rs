@@ -8,8 +8,8 @@
 //! Invariant: files that cannot be read again leave the former ones in use, and the reason is logged once.
 
 use super::certificate::{LoadedCertificate, RELOAD_INTERVAL, build_tls_config, read_pem_file};
-use super::options::ClientAuthorityFiles;
 use crate::error::{Error, ErrorKind, Result, SqlState};
+use crate::server::options::ClientAuthorityFiles;
 use quorate_net::runtime::Runtime;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
