@@ -3,9 +3,9 @@
 //! Without a quorum, roles are those of the newest catalog that the node has seen. A node that has seen none since its
 //! start refuses all passwords for the console, and admits to `/metrics` the monitors that it has saved.
 //!
-//! The access rules are checked before a password, again for each request with a cookie, and for each database that a page
-//! opens. HTTPS counts as `hostssl`, `/metrics` as the database `postgres`, and no visitor has a certificate. A one-time
-//! address is exempt from them on loopback, since its owner can read the node's directory.
+//! The access rules are checked before a password, again for each request with a cookie, and for each database that a
+//! page opens. HTTPS counts as `hostssl`, `/metrics` as the database `postgres`, and no visitor has a certificate. A
+//! one-time address is exempt from them on loopback, since its owner can read the node's directory.
 
 use super::audit::log_refusal;
 use super::routes::HttpPeer;

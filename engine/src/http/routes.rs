@@ -162,8 +162,8 @@ async fn log_in(site: &HttpListenerState, visitor: HttpPeer, form: &FormFields) 
         ),
     };
     let refuse = |why: &str| html_response(StatusCode::FORBIDDEN, console::login_page(Some(why)));
-    let (role, method) =
-        if form.get("ticket").is_empty() { (form.get("role"), "password") } else { ("root", "ticket") };
+    let has_ticket = !form.get("ticket").is_empty();
+    let role = if has_ticket { "root" } else { form.get("role") };
     let cookie = match cookie {
         Ok(Some(cookie)) => cookie,
         Ok(None) => {
@@ -174,7 +174,7 @@ async fn log_in(site: &HttpListenerState, visitor: HttpPeer, form: &FormFields) 
         Err(error) => return refuse(error.message()),
     };
     if let Some(node) = site.node() {
-        log_login(&node, visitor, role, method);
+        log_login(&node, visitor, role, if has_ticket { "ticket" } else { "password" });
     }
     let secure = if visitor.uses_tls { "; Secure" } else { "" };
     let cookie = format!("{}={cookie}; Path=/; HttpOnly; SameSite=Strict{secure}", site.logins.cookie_name);

@@ -6,6 +6,7 @@
 use super::start::machine;
 use super::{Node, NodeInner, NodeOptions};
 use crate::error::{Error, Result, SqlState};
+use crate::session::Gateway;
 use quorate_exec::REPLICA_OVERHEAD_BYTES;
 use quorate_exec::monitor::MemoryComponent;
 
@@ -121,9 +122,20 @@ impl MemoryBudget {
         (distributable_bytes(self.total) / 32).min(64 * MIB)
     }
 
+    /// Gives the parts of a gateway their shares.
+    pub(super) fn apply_to(&self, gateway: &Gateway) {
+        gateway.client.set_write_memory_limit(self.transactions);
+        gateway.memory.set_limit(self.queries);
+        gateway.memory.set_catalog_limit(self.catalog_bytes());
+        gateway.statistics.limit_values(self.catalog_bytes());
+        gateway.plans.set_byte_limit(self.plan_cache_bytes());
+        gateway.statistics.limit_samples(self.table_sample_bytes());
+        gateway.vectors.set_memory_limit(self.table_sample_bytes());
+    }
+
     /// The limit of the catalog for roles other than superusers, and that of the values in the statistics of tables.
     /// Few nodes come near either, so they are not shared out.
-    pub(super) fn catalog_bytes(&self) -> u64 {
+    fn catalog_bytes(&self) -> u64 {
         self.total / 8
     }
 

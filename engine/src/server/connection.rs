@@ -7,7 +7,8 @@
 //!  COPY messages outside of a COPY    skipped: the client did not know yet that its COPY had failed
 //! ```
 //! The messages of a prepared statement are answered where they lie in the buffer, and all but Execute by plain calls. Any other
-//! message, and any that fails or must wait, is taken out as a [`Frame`] and dispatched. A long one first waits for its memory.
+//! message, and any that fails or must wait, is taken out as a [`Frame`] and dispatched.
+//! A long one first waits for its memory.
 //!
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 

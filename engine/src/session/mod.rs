@@ -28,7 +28,7 @@
 //! ```
 //! BACKUP and RESTORE are in `backup/statement/` beside this folder, and the statements on subscriptions in `subscription/`.
 //!
-//! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `statement/prepared.rs` turns
+//! For example, `UPDATE account SET balance = 0 WHERE id = 7` arrives outside a block. `statement/prepared/` turns
 //! its literals into parameters and finds the plan in the cache. `statement/steps.rs` has `transaction/begin.rs`
 //! open an implicit transaction, runs the plan and commits. If that fails with 40001, the client has seen nothing yet,
 //! so the statement is run again. The client gets only `UPDATE 1`.

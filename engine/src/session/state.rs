@@ -32,7 +32,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-/// The bytes of a statement's text that its job keeps. An idle session still has its last job, and a cursor shares the text.
+/// The bytes of a statement's text that its job keeps. An idle session still has its last job, and a cursor
+/// shares the text.
 const MAX_JOB_TEXT_BYTES: usize = 16 << 10;
 
 /// The role, database and settings that a client connects with.

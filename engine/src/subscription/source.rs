@@ -1,6 +1,7 @@
 //! A replication connection to the source of a subscription.
 //!
-//! Invariant: nothing of the node's environment or files goes into a connection, but the `sslrootcert` that its string names.
+//! Invariant: nothing of the node's environment or files goes into a connection, but the `sslrootcert` that its
+//! string names.
 
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;

@@ -235,7 +235,7 @@ impl OpenedTarget {
     /// Reaches the node that runs in a directory.
     pub(super) fn connect_to_local_node(place: &LocalNode) -> Result<OpenedTarget, Failure> {
         OpenedTarget::connect_remote(&place.url(), &|name| {
-            non_empty_env_var(name).filter(|_| CREDENTIAL_ENV_VARS.contains(&name))
+            if CREDENTIAL_ENV_VARS.contains(&name) { non_empty_env_var(name) } else { None }
         })
     }
 

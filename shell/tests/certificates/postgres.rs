@@ -1,4 +1,4 @@
-//! The same access rules on PostgreSQL and here, and a move from a PostgreSQL that wants certificates.
+//! Compares the decisions of access rules with PostgreSQL's, and moves from a PostgreSQL that wants certificates.
 
 use super::{AS_ROOT, Site, assert_says};
 use crate::support::quorate;

@@ -95,7 +95,8 @@ impl QueryMemory {
     fn out_of_memory_error(&self, purpose: &str, own: usize, others: usize) -> Error {
         let limit = self.limit.load(Relaxed);
         Error::new(SqlState::OUT_OF_MEMORY, format!("out of memory for {purpose}")).with_detail(format!(
-            "The statements of this node may hold {limit} MiB. This session needs at least {own} MiB, and others hold {others} MiB."
+            "The statements of this node may hold {limit} MiB. \
+             This session needs at least {own} MiB, and others hold {others} MiB."
         ))
     }
 

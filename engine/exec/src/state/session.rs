@@ -36,7 +36,7 @@ pub struct SessionState {
     pub channels: crate::notify::SessionChannels,
     /// The locks of its temporary replication slots, by name. Held for one look or change.
     pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotLockGuard>>>,
-    /// The charge for the objects in its temporary schema. Only the session itself takes this lock, and never across a wait.
+    /// The charge for the objects in its temporary schema. Only the session locks it, and never across a wait.
     pub temporary_memory: parking_lot::Mutex<MemoryCharge>,
     /// The bytes of catalog entries that it has written beyond the node's limit of versions (`ddl/limits.rs`).
     pub(crate) catalog_overdraft: AtomicUsize,

@@ -93,9 +93,12 @@ impl HeatMap {
         let bands: Vec<(i64, NamedRow<'_>)> =
             firsts.iter().step_by(firsts.len().div_ceil(MAX_HEAT_MAP_SIZE.1)).map(|(key, row)| (*key, *row)).collect();
         let band = |key: i64| bands.partition_point(|(first, _)| *first <= key).saturating_sub(1);
-        let (mut cells, mut singles, mut total) = (BTreeMap::new(), BTreeMap::<i64, f64>::new(), 0.0);
+        let mut cells = BTreeMap::new();
+        let mut singles = BTreeMap::<i64, f64>::new();
+        let mut total = 0.0;
         for bucket in buckets {
-            let (first, last) = (bucket.int("start_rank"), bucket.int("end_rank"));
+            let first = bucket.int("start_rank");
+            let last = bucket.int("end_rank");
             let requests = request_count(*bucket, of);
             let back = ((columns.now - bucket.time("time").unwrap_or(0)).max(0) / columns.width) as usize;
             let (rows, column) = (band(first)..=band(last), columns.count.saturating_sub(back + 1));

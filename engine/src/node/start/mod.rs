@@ -232,13 +232,7 @@ pub(super) async fn start_as_release(
     }
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     node.limit_running(processors * quorate_txn::admission::SLOTS_PER_PROCESSOR);
-    node.gateway.client.set_write_memory_limit(budget.transactions);
-    node.gateway.memory.set_limit(budget.queries);
-    node.gateway.memory.set_catalog_limit(budget.catalog_bytes());
-    node.gateway.statistics.limit_values(budget.catalog_bytes());
-    node.gateway.plans.set_byte_limit(budget.plan_cache_bytes());
-    node.gateway.statistics.limit_samples(budget.table_sample_bytes());
-    node.gateway.vectors.set_memory_limit(budget.table_sample_bytes());
+    budget.apply_to(&node.gateway);
     let scratch = node.gateway.client.scratch().cloned();
     let quota = if scratch.is_some() { super::options::DEFAULT_SPILL_LIMIT_BYTES } else { budget.queries };
     node.gateway.memory.set_spill_area(quorate_storage::spill::SpillArea::new(scratch, quota));

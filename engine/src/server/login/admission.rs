@@ -7,8 +7,8 @@
 //!   through a balancer  TLS and password                          TLS and password
 //! ```
 //! A pooler or a tunnel makes every client look local, so a listener that others can reach admits none without a
-//! password. If the cluster has access rules, the matching rule decides between a password, a certificate and a refusal,
-//! also on a loopback listener. Only the local clients of [`TrustPolicy::Always`] are exempt from them.
+//! password. If the cluster has access rules, the matching rule decides between a password, a certificate and a
+//! refusal, also on a loopback listener. Only the local clients of [`TrustPolicy::Always`] are exempt from them.
 
 use super::certificate::ServerCertificates;
 use super::client_certificate::ClientAuthorities;

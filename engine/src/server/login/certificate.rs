@@ -167,7 +167,8 @@ impl ServerCertificates {
         files: &CertificateFiles,
         former: Option<Arc<LoadedCertificate>>,
     ) -> Result<Arc<LoadedCertificate>> {
-        let (certificate_pem, key_pem) = (read_pem_file(&files.certificate).await?, read_pem_file(&files.key).await?);
+        let certificate_pem = read_pem_file(&files.certificate).await?;
+        let key_pem = read_pem_file(&files.key).await?;
         let same = |former: &Arc<LoadedCertificate>| {
             former.from.certificate_pem == certificate_pem && former.from.key_pem == key_pem
         };

@@ -5,7 +5,7 @@
 //! | `simple.rs` | runs the statements of a text in turn |
 //! | `controls.rs` | the parsed texts of BEGIN, COMMIT and ROLLBACK |
 //! | `long_names.rs` | cuts names to 63 bytes |
-//! | `prepared.rs`, `named.rs` | prepared statements, and their names |
+//! | `prepared/`, `named.rs` | prepared statements, and their names |
 //! | `analysis.rs` | the catalog with which a new statement is planned |
 //! | `plans.rs`, `plan_cache.rs` | chooses the plan that runs; the node's cache of prepared statements |
 //! | `stamp.rs` | the plans that need no checks, since nothing has changed |

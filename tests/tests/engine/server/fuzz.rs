@@ -8,13 +8,13 @@ use super::secure::{authority, trusting, with_roles};
 use super::*;
 use quorate_exec::hba::{HbaConnection, HbaLogin, HbaRules};
 use quorate_function::encode::base64_encode;
+use quorate_net::Runtime;
 use quorate_pgclient::ByteStream;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::time::{Instant, SystemTime};
 use tokio_postgres::tls::{MakeTlsConnect, TlsConnect};
 
 const FIXED_SEEDS: u64 = 200;
@@ -24,9 +24,9 @@ const CANCEL_REQUEST: [u8; 16] = [0, 0, 0, 16, 4, 210, 22, 46, 0, 0, 0, 1, 0, 0,
 
 fn seeds() -> Box<dyn Iterator<Item = u64>> {
     let Ok(seconds) = std::env::var("FUZZ_SECONDS") else { return Box::new(0..FIXED_SEEDS) };
-    let end = Instant::now() + Duration::from_secs(seconds.parse().unwrap());
-    let first = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_micros() as u64;
-    Box::new((first..).take_while(move |_| Instant::now() < end))
+    let runtime = Runtime::real();
+    let end = runtime.now() + Duration::from_secs(seconds.parse().unwrap());
+    Box::new((runtime.wall_clock_micros()..).take_while(move |_| runtime.now() < end))
 }
 
 /// Changes the bytes in a few places. The words, which `|` separates, are those that the parser looks for.
@@ -118,8 +118,8 @@ async fn exchange(stream: &mut impl ByteStream, bytes: &[u8]) -> String {
     String::from_utf8(body.split_off(4)).unwrap()
 }
 
-const LOGIN_WORDS: &str = "\0|,|=|=2C|\\| |\n|é|-c |--|user\0|database\0|options\0|replication\0|_pq_.|-PLUS|p=|y,|m=|a=|\
-    p=tls-server-end-point|n,,|c=|r=|session_authorization";
+const LOGIN_WORDS: &str = "\0|,|=|=2C|\\| |\n|é|-c |--|user\0|database\0|options\0|replication\0|_pq_.|\
+    -PLUS|p=|y,|m=|a=|p=tls-server-end-point|n,,|c=|r=|session_authorization";
 
 /// Plays a valid login up to one message, and returns that one mutated: its content, or else its frame too.
 async fn mutated_step(random: &mut StdRng, stream: &mut impl ByteStream) -> Vec<u8> {
@@ -200,9 +200,10 @@ async fn proxy_headers() {
         let mut random = StdRng::seed_from_u64(seed);
         let header = headers.choose(&mut random).unwrap();
         let words = "\0|\r\n| |!|\x11|\x12|1|\x0c|$|PROXY TCP4 ";
-        let header = match random.random() {
-            true => mutate(&mut random, header, words),
-            false => proxy_header(header[12], header[13], &mutate(&mut random, &header[16..], words)),
+        let header = if random.random() {
+            mutate(&mut random, header, words)
+        } else {
+            proxy_header(header[12], header[13], &mutate(&mut random, &header[16..], words))
         };
         let bytes = [header, login.clone()].concat();
         let host = random.random_range(1..255);

@@ -11,11 +11,13 @@
 //! Invariant: a plan runs only with a catalog in which its [`CatalogReadSet`] holds; after uncommitted DDL, statements are
 //! planned afresh.
 
+mod validity;
+
 use super::analysis::{ParsedStatement, StatementAnalysis};
 use super::declared::{DeclaredTypes, declared_types_of};
 use super::plans::ParameterValues;
 use crate::error::{Error, SqlState};
-use crate::session::{ColumnDesc, Session, TransactionStatus};
+use crate::session::{ColumnDesc, Session};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -26,9 +28,9 @@ use quorate_planner::catalog::{CatalogReadSet, CatalogView, SearchPath, TableId}
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, PartitionPlans, Plan, PlanBody};
 use quorate_planner::{compile, optimizer};
-use quorate_txn::{Isolation, ObjectLockGate};
+use quorate_txn::ObjectLockGate;
 use quorate_types::{Type, Value, stable};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 
 /// Longer texts are planned again each time.
@@ -52,7 +54,7 @@ pub struct Prepared {
     pub(in crate::session) shape: std::sync::OnceLock<Arc<quorate_exec::monitor::StatementStats>>,
     /// Whether the plan cache holds the statement.
     pub(super) is_shared: std::sync::atomic::AtomicBool,
-    /// Its charge, while a session keeps it. The lock is held to copy the pointer.
+    /// The charge for the statement, while a session keeps it. The lock is held to copy the pointer.
     pub(super) charge: Mutex<Weak<Mutex<quorate_exec::MemoryCharge>>>,
     /// The newest version of the catalog in which a plan of it was found to hold.
     confirmed: AtomicU64,
@@ -450,47 +452,6 @@ impl Session {
         Ok(planned)
     }
 
-    /// Plans a statement again if the catalog has changed since, so that a result of another shape is refused before it is
-    /// described.
-    #[crate::boxed]
-    pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
-        if !self.needs_revalidation(prepared) {
-            return Ok(());
-        }
-        self.begin_statement();
-        let was_open = self.block.is_some();
-        let result = match Box::pin(self.ensure_transaction_for_statement()).await {
-            Ok(()) => self.generic_plan(prepared).map(drop),
-            Err(error) => Err(error),
-        };
-        if !was_open {
-            Box::pin(self.roll_back_if_open()).await;
-        }
-        result
-    }
-
-    /// Whether [`Session::revalidate`] has anything to do.
-    pub(crate) fn needs_revalidation(&self, prepared: &Prepared) -> bool {
-        if prepared.confirmed.load(Ordering::Relaxed) == self.gateway.catalog.latest_version() {
-            return false;
-        }
-        let Some(planned) = prepared.plans.lock().last().cloned() else { return false };
-        match self.gateway.catalog.latest().filter(|view| planned.basis.is_valid_in(view)) {
-            Some(view) => {
-                prepared.confirmed.store(view.version(), Ordering::Relaxed);
-                false
-            }
-            None => self.may_replan(prepared),
-        }
-    }
-
-    /// Whether it may be planned again: not in a failed block, nor for another time than the transaction's. Changes of
-    /// this transaction are seen later.
-    fn may_replan(&self, prepared: &Prepared) -> bool {
-        let failed = self.transaction_status() == TransactionStatus::Failed;
-        !failed && !self.has_catalog_overlay() && prepared.statement.as_of.is_none()
-    }
-
     pub(in crate::session) fn catalog_view(&self) -> Result<&CatalogView, Error> {
         let view = self.block.as_ref().and_then(|block| block.view.as_deref());
         view.ok_or_else(|| Error::internal("no transaction is open"))
@@ -500,23 +461,6 @@ impl Session {
         self.block.as_ref().is_some_and(|block| block.overlay)
     }
 
-    /// Whether types and columns match the catalog that the open transaction is bound to, or else the newest one known
-    /// here. The transaction checks again later.
-    fn result_types_match_catalog(&self, prepared: &Prepared) -> bool {
-        let is_past = self.block.as_ref().is_some_and(|block| block.as_of.is_some());
-        let keeping = self.block.as_ref().filter(|block| is_past || block.isolation != Isolation::ReadCommitted);
-        match keeping.and_then(|block| block.view.as_ref()) {
-            Some(view) => prepared.has_same_analysis_in(view),
-            None => !is_past && self.fits_newest_catalog(prepared),
-        }
-    }
-
-    /// Whether the next statement will run with a catalog that another node has announced, and that this one has not read yet.
-    fn has_unread_catalog_change(&self) -> bool {
-        self.gateway.client.last_broadcast_catalog_id().0 > self.gateway.catalog.latest_version()
-            && self.block.as_ref().is_none_or(|block| block.view.is_none() || block.always_sees_newest_catalog())
-    }
-
     /// Shares a statement with other sessions, if it fits the newest catalog.
     fn share_in_plan_cache(&self, key: String, prepared: &Arc<Prepared>) {
         if self.fits_newest_catalog(prepared) {
@@ -524,31 +468,9 @@ impl Session {
         }
     }
 
-    fn fits_newest_catalog(&self, prepared: &Prepared) -> bool {
-        // The catalog itself is behind a lock that all threads would write to.
-        if prepared.analysed_in.load(Ordering::Relaxed) == self.gateway.catalog.latest_version() {
-            return true;
-        }
-        let Some(view) = self.gateway.catalog.latest().filter(|view| prepared.has_same_analysis_in(view)) else {
-            return false;
-        };
-        prepared.analysed_in.store(view.version(), Ordering::Relaxed);
-        true
-    }
-
     fn weak_transaction_catalog(&self) -> Weak<CatalogView> {
         let view = self.block.as_ref().and_then(|block| block.view.as_ref());
         view.map(Arc::downgrade).unwrap_or_default()
-    }
-
-    /// Whether a statement would be analysed in the same way again, as far as is known here.
-    pub(crate) fn is_analysis_current(&self, prepared: &Prepared) -> bool {
-        let same = self.has_catalog_overlay() && prepared.analysed.0.ptr_eq(&self.weak_transaction_catalog());
-        !prepared.needs_plan()
-            || same
-            || !self.has_catalog_overlay()
-                && self.result_types_match_catalog(prepared)
-                && !self.has_unread_catalog_change()
     }
 
     fn cache_key(&self, kind: char, text: &str, types: &[Option<Type>]) -> Option<String> {
