@@ -20,6 +20,9 @@ const MI_OPTION_MIN_PURGE_KIB: mi_option_t = 44;
 const MIN_BUDGET_FOR_HUGE_PAGES: u64 = 2 << 30;
 /// The time between two checks of a node's process.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// The time between two checks of a small node's resident size, and between two purges while it is near the budget.
+const BURST_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+const BURST_PURGE_INTERVAL: Duration = Duration::from_millis(10);
 /// A process is idle after this many checks in a row, each with less than this CPU time since the last.
 const IDLE_CHECKS_AND_CPU_TIME: (u32, Duration) = (5, Duration::from_millis(100));
 
@@ -53,7 +56,7 @@ pub(crate) fn enforce_memory_budget(budget: u64) -> impl Future<Output = ()> {
         set_options(&[(MI_OPTION_MIN_PURGE_KIB, 64), (MI_OPTION_PURGE_DELAY, 600_000)]);
     }
     allow_huge_pages(is_roomy);
-    async move {
+    let follow_load = async move {
         let (mut quiet, mut cpu_before) = (0, Duration::ZERO);
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -69,6 +72,26 @@ pub(crate) fn enforce_memory_budget(budget: u64) -> impl Future<Output = ()> {
             if is_frugal {
                 return_free_memory();
             }
+        }
+    };
+    async move {
+        if is_roomy {
+            follow_load.await;
+        } else {
+            tokio::join!(follow_load, return_memory_in_bursts(budget));
+        }
+    }
+}
+
+/// Returns free memory at once while a small node is near its budget. In a burst of large input, many freed blocks
+/// would wait for mimalloc's own purge.
+async fn return_memory_in_bursts(budget: u64) {
+    while let Some(process) = Process::current() {
+        if process.resident_bytes > budget / 4 * 3 {
+            return_free_memory();
+            tokio::time::sleep(BURST_PURGE_INTERVAL).await;
+        } else {
+            tokio::time::sleep(BURST_CHECK_INTERVAL).await;
         }
     }
 }

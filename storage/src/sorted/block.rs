@@ -16,6 +16,8 @@ use std::ops::Range;
 
 /// Bytes of an offset, and of the count.
 const WORD_BYTES: usize = size_of::<u32>();
+/// A larger block takes its builder's buffer instead of a copy, so that a huge value is not in memory twice.
+const MAX_RETAINED_BUILDER_BYTES: usize = 1 << 20;
 
 /// Ascending pairs. Clones share the bytes.
 #[derive(Clone, PartialEq, Eq)]
@@ -199,7 +201,16 @@ impl BlockBuilder {
     pub fn finish(&mut self) -> Option<SortedBlock> {
         let (count, offsets) = (Some(self.count()).filter(|count| *count > 0)?, self.fields.len());
         assert!(u32::try_from(self.size()).is_ok(), "blocks are finished after megabytes");
-        let bytes = [&self.fields, self.ends.as_flattened(), &(count as u32).to_le_bytes()].concat();
+        let count_bytes = (count as u32).to_le_bytes();
+        let bytes = if offsets <= MAX_RETAINED_BUILDER_BYTES {
+            [&self.fields, self.ends.as_flattened(), &count_bytes].concat()
+        } else {
+            let mut bytes = std::mem::take(&mut self.fields);
+            bytes.reserve_exact((self.ends.len() + 1) * WORD_BYTES);
+            bytes.extend_from_slice(self.ends.as_flattened());
+            bytes.extend_from_slice(&count_bytes);
+            bytes
+        };
         self.fields.clear();
         self.ends.clear();
         let block = SortedBlock { bytes: bytes.into(), count, offsets };

@@ -16,7 +16,7 @@ const MAX_UNCHARGED_BATCH_BYTES: usize = 256 << 10;
 const MAX_UNCHARGED_LINE_BYTES: usize = 128 << 10;
 /// Data exist twice on their way into the table: as a line and as fields, and then as values and as an encoded row.
 const CHARGE_FACTOR: usize = 2;
-/// The weight of a long line. On a small node it is a fifth of the limit, so that a few lines are read at a time.
+/// The weight of a long line. On a small node it is a third of the limit, so that two lines are read at a time.
 const MAX_LINE_WEIGHT: usize = 16 << 20;
 
 pub(super) struct CopyMemory {
@@ -30,7 +30,7 @@ impl CopyMemory {
         CopyMemory {
             batch: session.reserve_transit("the rows of a COPY"),
             line: session.reserve_transit("a line of COPY data"),
-            line_weight: MAX_LINE_WEIGHT.min(node_limit / 5),
+            line_weight: MAX_LINE_WEIGHT.min(node_limit / 3),
         }
     }
 

@@ -1,8 +1,9 @@
 //! Bounds the memory of many large commits on one gateway.
 //!
 //! A large commit keeps a window of blocks in flight, and each block is copied on its way into the log. The windows
-//! together get half of the limit for writes. Further commits wait in order, before they reserve anything. A commit can
-//! take minutes, so the first waiter begins after `TURN_TIMEOUT` at the latest, and all windows become smaller.
+//! together get a quarter of the limit for writes. Further commits wait in order, before they reserve anything. A
+//! commit can take minutes, so the first waiter begins after `TURN_TIMEOUT` at the latest, and all windows become
+//! smaller.
 //!
 //! Invariant: every wait ends whatever the running commits do, so it cannot be part of a deadlock.
 
@@ -14,7 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 /// So many commits get a whole window, however low the limit is.
-const MIN_WHOLE_WINDOWS: usize = 4;
+const MIN_WHOLE_WINDOWS: usize = 2;
 /// How long the first waiter waits for a whole window.
 const TURN_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
@@ -43,8 +44,8 @@ impl WriteMemoryPool {
     }
 
     fn max_in_flight_bytes(&self) -> usize {
-        let half = usize::try_from(self.capacity() / 2).unwrap_or(usize::MAX);
-        half.max(MIN_WHOLE_WINDOWS * CommitWindow::MAX_WINDOW_BYTES)
+        let quarter = usize::try_from(self.capacity() / 4).unwrap_or(usize::MAX);
+        quarter.max(MIN_WHOLE_WINDOWS * CommitWindow::MAX_WINDOW_BYTES)
     }
 }
 

@@ -19,8 +19,11 @@ use ahash::AHasher;
 use quorate_storage::Feature;
 use std::collections::HashSet;
 use std::hash::BuildHasherDefault;
+use std::num::NonZero;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread::available_parallelism;
+use tokio::sync::Semaphore;
 
 /// The memory of one write at its gateway beside key and value, in bytes: the tables of the journal, which grow by doubling.
 const WRITE_OVERHEAD_BYTES: u64 = 160;
@@ -40,9 +43,10 @@ const LOCK_MEMORY_DIVISOR: u64 = 10;
 
 /// The bytes that every transaction may write, however much the others use.
 const GUARANTEED_WRITE_BYTES: u64 = 1 << 20;
-/// The bytes that a transaction may keep in an overdrawn account once it has begun to spill. Many loads at once then
-/// stay near the limit.
+/// The bytes that a transaction may keep in an overdrawn account once it has begun to spill, or once several others
+/// have. Many loads at once then stay near the limit.
 const GUARANTEED_SPILLING_BYTES: u64 = 256 << 10;
+const MIN_CROWDING_SPILLERS: u64 = 4;
 
 /// The account of a node.
 #[derive(Debug)]
@@ -54,6 +58,9 @@ pub(in crate::transaction) struct WriteMemoryPool {
     /// The number of transactions that have a filter. They share half of the limit for these.
     filters: AtomicU64,
     exact_keys: AtomicU64,
+    /// A turn for each processor. More flushes at once are no faster, and each thread keeps the memory that it has
+    /// used.
+    flush_turns: Arc<Semaphore>,
     pub large_commits: LargeCommits,
 }
 
@@ -67,6 +74,7 @@ impl WriteMemoryPool {
             elastic,
             filters,
             exact_keys: DEFAULT_EXACT_KEY_LIMIT_BYTES.into(),
+            flush_turns: Semaphore::new(available_parallelism().map_or(1, NonZero::get)).into(),
             large_commits: LargeCommits::default(),
         }
     }
@@ -229,10 +237,16 @@ impl TxnMemoryUsage {
         self.unflushable_bytes() > GUARANTEED_WRITE_BYTES && self.memory.used().saturating_sub(elastic) > bytes
     }
 
-    /// The transaction's share of the memory for filters.
-    fn filter_bytes(&self) -> usize {
-        let filters = self.memory.filters.load(Ordering::Relaxed) + u64::from(self.sorted.filter == 0);
-        (self.memory.capacity() / 2 / filters).min(MAX_KEY_FILTER_BYTES) as usize
+    /// The transaction's share of the memory for filters. A new filter is counted before it is made, or all
+    /// transactions that begin to spill together would take the share of the first.
+    fn claim_filter_bytes(&mut self) -> usize {
+        let is_new = self.sorted.filter == 0;
+        let filters = self.memory.filters.load(Ordering::Relaxed) + u64::from(is_new);
+        let bytes = (self.memory.capacity() / 2 / filters).min(MAX_KEY_FILTER_BYTES);
+        if is_new {
+            self.change(|used| used.set_sorted_bytes(ResidentBytes { filter: bytes, ..used.sorted }));
+        }
+        bytes as usize
     }
 
     fn change(&mut self, change: impl FnOnce(&mut TxnMemoryUsage)) {
@@ -250,7 +264,8 @@ impl TxnMemoryUsage {
     }
 
     fn guaranteed_bytes(&self) -> u64 {
-        if self.sorted.filter > 0 { GUARANTEED_SPILLING_BYTES } else { GUARANTEED_WRITE_BYTES }
+        let is_crowded = self.memory.filters.load(Ordering::Relaxed) >= MIN_CROWDING_SPILLERS;
+        if self.sorted.filter > 0 || is_crowded { GUARANTEED_SPILLING_BYTES } else { GUARANTEED_WRITE_BYTES }
     }
 
     /// Whether the writes in memory should go to disk.
@@ -285,7 +300,8 @@ impl Transaction {
     pub async fn release_memory(&mut self) -> Result<()> {
         if let Some(scratch) = self.client.scratch().filter(|_| self.memory.sorted.filter > 0) {
             self.overlay.sort_journal_into_blocks();
-            self.overlay.spilled.begin_flush(self.client.router().runtime(), scratch, 0).await?;
+            let turns = self.memory.memory.flush_turns.clone();
+            self.overlay.spilled.begin_flush(self.client.router().runtime(), scratch, turns, 0).await?;
             self.overlay.spilled.finish_flush().await?;
             self.update_sorted_usage();
         }
@@ -349,7 +365,8 @@ impl Transaction {
         if let Some(scratch) = self.client.scratch().cloned() {
             self.await_flush_if_full().await?;
             if self.memory.should_spill() || self.can_flush_ahead() {
-                self.overlay.spilled.begin_flush(&runtime, &scratch, self.memory.filter_bytes()).await?;
+                let turns = self.memory.memory.flush_turns.clone();
+                self.overlay.spilled.begin_flush(&runtime, &scratch, turns, self.memory.claim_filter_bytes()).await?;
                 self.update_sorted_usage();
                 self.await_flush_if_full().await?;
             }
@@ -422,5 +439,17 @@ mod tests {
         assert_eq!(one.total(), INTENT_OVERHEAD_BYTES);
         drop((one, two));
         assert_eq!(memory.used.load(Ordering::Relaxed), 0);
+    }
+
+    #[test]
+    fn transactions_that_begin_to_spill_together_share_the_memory_for_filters() {
+        let pool = Arc::new(WriteMemoryPool::new(24 << 20));
+        let mut loads = [(); 4].map(|()| TxnMemoryUsage::of(pool.clone()));
+        let late = TxnMemoryUsage::of(pool.clone());
+        assert_eq!(late.guaranteed_bytes(), GUARANTEED_WRITE_BYTES);
+        assert_eq!(loads.each_mut().map(|load| load.claim_filter_bytes() >> 20), [12, 6, 4, 3]);
+        assert_eq!(late.guaranteed_bytes(), GUARANTEED_SPILLING_BYTES);
+        drop(loads);
+        assert_eq!((pool.used(), late.guaranteed_bytes()), (0, GUARANTEED_WRITE_BYTES));
     }
 }

@@ -366,7 +366,11 @@ mod tests {
                     overlay.spilled.merge(&runtime).await.unwrap();
                     overlay.spilled.finish_flush().await.unwrap();
                     if to_disk {
-                        overlay.spilled.begin_flush(&runtime, &SCRATCH.1, 64).await.unwrap();
+                        overlay
+                            .spilled
+                            .begin_flush(&runtime, &SCRATCH.1, tokio::sync::Semaphore::new(1).into(), 64)
+                            .await
+                            .unwrap();
                     }
                 }
                 Step::Batch(writes) => {

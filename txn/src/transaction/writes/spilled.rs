@@ -25,6 +25,7 @@ use quorate_storage::sorted::{BlockBuilder, BlockCursor, KeyBounds, SortedBlock}
 use quorate_storage::{Error, Span};
 use std::ops::Range;
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
 /// Maximum number of vacant spans; every lookup checks them.
@@ -168,10 +169,12 @@ impl SpilledWrites {
     }
 
     /// Begins to move all runs to disk, after the end of the previous flush. The filter keeps at most `filter_bytes`.
+    /// The flush waits for one of the node's `turns`.
     pub async fn begin_flush(
         &mut self,
         runtime: &Runtime,
         scratch: &Arc<ScratchDirectory>,
+        turns: Arc<Semaphore>,
         filter_bytes: usize,
     ) -> crate::error::Result<()> {
         self.finish_flush().await?;
@@ -188,7 +191,10 @@ impl SpilledWrites {
         disk.runs.0.append(&mut self.runs.0);
         let (runs, wanted, pool) = (disk.runs.clone(), Arc::new(()), runtime.clone());
         let target = MergeTarget { file: Some(disk.file.clone()), wanted: Arc::downgrade(&wanted) };
-        let task = runtime.spawn(async move { pool.run_blocking(move || runs.compacted(&target)).await });
+        let task = runtime.spawn(async move {
+            let _turn = turns.acquire().await;
+            pool.run_blocking(move || runs.compacted(&target)).await
+        });
         disk.flush = Some(RunningFlush { task, _wanted: wanted });
         // A new task stays on this thread until the current one yields.
         tokio::task::yield_now().await;
@@ -406,7 +412,10 @@ mod tests {
             (start..start + 500).for_each(|n| batch.push(&key(n), Some(&[n as u8; 500])));
             spilled.add(&batch, |_| BaseVersion::Any);
             assert_eq!(spilled.can_flush_ahead(0), start > 0);
-            spilled.begin_flush(&runtime, &scratch, 20_000 - 2 * start as usize).await.unwrap();
+            spilled
+                .begin_flush(&runtime, &scratch, Semaphore::new(1).into(), 20_000 - 2 * start as usize)
+                .await
+                .unwrap();
             for n in (0..10_000).step_by(97) {
                 let found = spilled.get(&key(n), AFTER_ALL_WRITES).unwrap().flatten();
                 assert_eq!(found.map(|value| value[0]), (n < start + 500).then_some(n as u8));
