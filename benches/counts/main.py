@@ -63,6 +63,13 @@ ON_MANY = {
     "cascade": "DELETE FROM parent",
 }
 
+# A read by key outside of a block, with pgbench's flags and the number of runs. With --connect, each has a login of its own.
+ALONE = {
+    "read_alone": ("--protocol=prepared", 2000),
+    "read_alone_as_text": ("--protocol=simple", 2000),
+    "login": ("--connect", 200),
+}
+
 
 class Count(NamedTuple):
     name: str
@@ -134,6 +141,17 @@ def count_server(server: Server) -> Iterator[Count]:
         yield Count(name, server.instructions(name, *command, script=script) / 1000)
     for name, statement in ON_MANY.items():
         yield Count(name, server.instructions(name, "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", script=statement) / 2000)
+
+    def count_alone(name: str, flag: str, runs: int) -> Count:
+        command = [pgbench, "--no-vacuum", flag, "--define=w=1", "--file=-", f"--transactions={runs}"]
+        script = f"\\set n random(1, 1000)\n{IN_BLOCK['read_stock']};"
+        return Count(name, server.instructions(name, *command, script=script) / runs)
+
+    for name, (flag, runs) in ALONE.items():
+        yield count_alone(name, flag, runs)
+    server.sql("ALTER ROLE root PASSWORD 'secret'; SELECT quorate.set_cluster_setting('require_password', 'on')")
+    server.environment |= {"PGPASSWORD": "secret"}
+    yield count_alone("login_by_password", *ALONE["login"])
 
 
 def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:

@@ -34,7 +34,7 @@ use quorate_types::error::{Error, SqlState};
 use quorate_types::{TextStyle, Zone};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use table::{DEFINITIONS, SettingDefinition, SettingKind};
+use table::{DEFINITIONS, POSITIONS, SettingDefinition, SettingKind};
 use value::invalid_value_error;
 pub use value::{SettingUnit, join_list_value, parse_boolean, value_in_base_unit};
 
@@ -445,6 +445,9 @@ fn commit_protocol(name: &str) -> CommitProtocol {
 
 /// The setting of a name; 42704 if there can be none.
 fn find_setting(name: &str) -> Result<SettingKey, Error> {
+    if let Some(position) = POSITIONS.get(name) {
+        return Ok(SettingKey::Defined(*position));
+    }
     let place = DEFINITIONS.binary_search_by(|definition| {
         let lower = |byte: u8| byte.to_ascii_lowercase();
         definition.name.bytes().map(lower).cmp(name.bytes().map(lower))

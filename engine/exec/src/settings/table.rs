@@ -8,6 +8,7 @@
 
 use super::session::SESSION_SETTINGS;
 use super::value::{SettingUnit, format_like_printf_g};
+use ahash::AHashMap;
 use quorate_sort::IndirectSort;
 use std::sync::LazyLock;
 
@@ -222,4 +223,9 @@ pub static DEFINITIONS: LazyLock<Vec<SettingDefinition>> = LazyLock::new(|| {
     let mut all = [SESSION_SETTINGS, super::server::SERVER_INFO_SETTINGS, super::server::ALWAYS_OFF_SETTINGS].concat();
     all.indirect_sort_by_key(|definition| definition.name.to_ascii_lowercase());
     all
+});
+
+/// The positions in [`DEFINITIONS`], by the names as they are spelled there. Each login looks up two dozen of them.
+pub static POSITIONS: LazyLock<AHashMap<&str, usize>> = LazyLock::new(|| {
+    DEFINITIONS.iter().enumerate().map(|(position, definition)| (definition.name, position)).collect()
 });
