@@ -182,19 +182,16 @@ impl SpilledWrites {
             Some(disk) => disk,
             none => {
                 let (runs, scratch) = (self.runs.clone(), Arc::clone(scratch));
-                none.insert(background_result(
-                    runtime.run_blocking(move || DiskSpillState::create(&scratch, &runs, filter_bytes)).await,
-                )?)
+                let create = move || DiskSpillState::create(&scratch, &runs, filter_bytes);
+                none.insert(background_result(spawn_in_turn(runtime, turns.clone(), create).await.ok().flatten())?)
             }
         };
         disk.filter.shrink_to(filter_bytes);
         disk.runs.0.append(&mut self.runs.0);
-        let (runs, wanted, pool) = (disk.runs.clone(), Arc::new(()), runtime.clone());
+        let runs = disk.runs.clone();
+        let wanted = Arc::new(());
         let target = MergeTarget { file: Some(disk.file.clone()), wanted: Arc::downgrade(&wanted) };
-        let task = runtime.spawn(async move {
-            let _turn = turns.acquire().await;
-            pool.run_blocking(move || runs.compacted(&target)).await
-        });
+        let task = spawn_in_turn(runtime, turns, move || runs.compacted(&target));
         disk.flush = Some(RunningFlush { task, _wanted: wanted });
         // A new task stays on this thread until the current one yields.
         tokio::task::yield_now().await;
@@ -334,6 +331,20 @@ impl DiskSpillState {
         runs.blocks().flat_map(SortedBlock::keys).for_each(|key| filter.insert(key));
         Ok(Box::new(DiskSpillState { file: scratch.segment_file()?, runs: WriteRuns::default(), filter, flush: None }))
     }
+}
+
+/// Runs work on another thread, once it has a turn. A task waits for that, because a caller that is not polled would
+/// keep it.
+fn spawn_in_turn<T: Send + 'static>(
+    runtime: &Runtime,
+    turns: Arc<Semaphore>,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> JoinHandle<Option<T>> {
+    let pool = runtime.clone();
+    runtime.spawn(async move {
+        let _turn = turns.acquire().await;
+        pool.run_blocking(work).await
+    })
 }
 
 /// The result of work on another thread.
