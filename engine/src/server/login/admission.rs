@@ -316,17 +316,6 @@ impl ClientAdmission {
         self.registry.register(standing, session.cancel_handle(), &self.gateway.runtime)
     }
 
-    async fn needs_password(&self, origin: &ClientOrigin) -> Result<bool, Error> {
-        match self.trust {
-            _ if origin.is_proxied => Ok(true),
-            TrustPolicy::Never => Ok(true),
-            TrustPolicy::AsTheCluster => {
-                self.gateway.cluster.requires_password().await.map_err(|error| self.gateway.client_facing_error(error))
-            }
-            TrustPolicy::Always => Ok(false),
-        }
-    }
-
     /// Returns once the client has authenticated, with PostgreSQL's name of the method.
     async fn authenticate(
         &self,
@@ -337,10 +326,17 @@ impl ClientAdmission {
         output: &mut MessageWriter,
     ) -> ConnectionResult<&'static str> {
         let origin = &client.origin;
-        if self.trust == TrustPolicy::Always && !origin.is_proxied {
-            return Ok("trust");
-        }
-        let needs_password = self.needs_password(origin).await.map_err(Disconnect::Fatal)?;
+        let trust = if origin.is_proxied { TrustPolicy::Never } else { self.trust };
+        let needs_password = match trust {
+            TrustPolicy::Always => return Ok("trust"),
+            TrustPolicy::Never => true,
+            TrustPolicy::AsTheCluster => {
+                let required = self.gateway.cluster.requires_password().await;
+                required.map_err(|error| Disconnect::Fatal(self.gateway.client_facing_error(error)))?
+            }
+        };
+
+        // The rules may refuse the client, or ask more of it.
         let connection = HbaConnection {
             address: origin.from.ip(),
             uses_tls: origin.shown.is_some(),
@@ -351,6 +347,8 @@ impl ClientAdmission {
             None if !needs_password => return Ok("trust"),
             Some(AuthMethod::Password) | None => {}
         }
+
+        // Ask for the password.
         if origin.shown.is_none() && !origin.is_local() {
             let message =
                 format!("connections from other machines need TLS: host \"{}\", user \"{role}\"", origin.from.ip());
