@@ -176,7 +176,8 @@ async fn a_crowd_in_the_throttle_gives_up_its_places() {
     let Some(crowd) = crowd_size() else { return };
     let server = with_roles(ServerOptions::default()).await;
     let mut guesses: FuturesUnordered<_> = (0..crowd).map(|_| guess(&server, 2)).collect();
-    while !guesses.next().await.expect("a guess gives up its place").contains("too many clients are logging in") {}
+    let is_evicted = |answer: String| std::future::ready(answer.contains("too many clients are logging in"));
+    assert!(guesses.by_ref().any(is_evicted).await, "no guess gave up its place");
     let stream = connect_from(1, server.listener.local_addr()).await;
     log_in(&server, stream, ANN, SslMode::Disable).await.unwrap();
     drop(guesses);
