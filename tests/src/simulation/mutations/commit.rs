@@ -44,6 +44,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: BugDetector::Test("an_attempt_that_was_pushed_too_often_is_ended_before_its_writes_are_tried_again"),
     },
     Mutation {
+        name: "pushed-for-ever",
+        what: "a commit in one range never falls back to three phases, so that readers keep it from ending",
+        finder: BugDetector::Test("readers_cannot_push_a_commit_in_one_range_for_ever"),
+    },
+    Mutation {
         name: "base-unchecked",
         what: "a write does not ask whether its row has changed since it was read",
         finder: BugDetector::Seed { workload: "unique", seed: 0, within: Some(200) },

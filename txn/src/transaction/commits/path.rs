@@ -14,6 +14,7 @@ use crate::router::AvailabilityRisk;
 use crate::trace::FallbackReason;
 use crate::transaction::options::CommitProtocol;
 use quorate_storage::RangeId;
+use quorate_storage::mutation::planted;
 
 /// Maximum number of ranges on path FAST.
 const MAX_FAST_PATH_RANGES: usize = 16;
@@ -76,7 +77,8 @@ pub(super) fn choose(
     let pushed = past.pushes >= MAX_COMMIT_ID_PUSHES;
     // The protocol is a choice among several ranges. In one, readers could push the commit for ever if nothing made them wait.
     if !several && !large {
-        return if pushed { PathChoice::ThreePhase(FallbackReason::Pushed) } else { PathChoice::One };
+        let falls_back = pushed && !planted("pushed-for-ever");
+        return if falls_back { PathChoice::ThreePhase(FallbackReason::Pushed) } else { PathChoice::One };
     }
     if several && protocol == CommitProtocol::ThreePhase {
         return PathChoice::ThreePhase(FallbackReason::Requested);

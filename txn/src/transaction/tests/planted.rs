@@ -28,6 +28,11 @@ fn refused_spared() {
 }
 
 #[test]
+fn pushed_for_ever() {
+    assert_bug_detected("pushed-for-ever", votes::readers_cannot_push_a_commit_in_one_range_for_ever);
+}
+
+#[test]
 fn aborted_vote_superseded() {
     assert_bug_detected("aborted-vote-superseded", votes::beside_older_leaders_locks_end_with_their_vote);
 }

@@ -59,6 +59,32 @@ pub(super) async fn a_circle_of_waits_over_the_votes_of_a_pushed_attempt_ends() 
     assert_eq!([world.value(&voted).await, world.value(&outside).await], [None, Some("new".into())]);
 }
 
+/// A reader overtakes each try. The participant cannot draw a higher ID itself, since the transaction has read elsewhere.
+#[tokio::test(start_paused = true)]
+pub(super) async fn readers_cannot_push_a_commit_in_one_range_for_ever() {
+    for protocol in [CommitProtocol::Auto, CommitProtocol::OneRound, CommitProtocol::ThreePhase] {
+        let world = World::with_all_ranges_apart(36).await;
+        let written = key(1, "b");
+        let mut txn = world.begin().await;
+        txn.set_commit_protocol(protocol);
+        txn.get(&key(2, "c"), None).await.unwrap();
+        txn.put(written.clone(), b"new".to_vec());
+
+        world.delay_votes(3, DELAY);
+        let reading = async {
+            loop {
+                push(&world, &written).await;
+            }
+        };
+        let committed = tokio::select! {
+            committed = txn.commit() => committed.unwrap(),
+            never = reading => never,
+        };
+        assert_eq!(committed.path, CommitPath::ThreePhase { participants: 1, reason: FallbackReason::Pushed });
+        assert_eq!(world.value(&written).await, Some("new".into()));
+    }
+}
+
 /// Locks a row on behalf of another transaction, and returns its value.
 async fn next_holder(world: &World, key: &[u8], wait: LockWait) -> Result<Option<Bytes>> {
     world.runtime.sleep(Duration::from_millis(5)).await;

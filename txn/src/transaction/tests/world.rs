@@ -37,7 +37,7 @@ struct Receiver {
     store: StoreHandle,
     server: OnceLock<RpcServer>,
     participants: Arc<Participants>,
-    /// How long a vote waits before it is served.
+    /// How long a vote or a commit in one range waits before it is served.
     vote_delay: Mutex<Duration>,
     pushing: Mutex<Pushing>,
     /// Whether the answer to the next split is lost.
@@ -78,7 +78,7 @@ impl Handler for Receiver {
         let delay = *self.vote_delay.lock();
         if !delay.is_zero() && message.kind == kind::MSG_RANGE_REQUEST {
             let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_PAYLOAD_BYTES).unwrap();
-            if matches!(asked.request, Request::CanCommit(_) | Request::PrepareFast(_)) {
+            if matches!(asked.request, Request::CanCommit(_) | Request::PrepareFast(_) | Request::CommitOne(_)) {
                 tokio::time::sleep(delay).await;
             }
         }
@@ -185,7 +185,7 @@ impl World {
         });
     }
 
-    /// Makes a node slow to vote, from now on.
+    /// Makes a node slow to vote and to commit alone, from now on.
     pub fn delay_votes(&self, node: usize, delay: Duration) {
         *self.receivers[node - 1].vote_delay.lock() = delay;
     }
