@@ -8,8 +8,9 @@ use rand::RngExt;
 use std::time::Duration;
 
 const PARENTS: i64 = 6;
-/// A wait this long counts as a hang: no fault lasts as long, and no client waits for more than one fault.
-const FOR_EVER: Duration = Duration::from_secs(60);
+/// A wait this long counts as a hang. A client waits for one fault at most, and for its node to come back. A hung disk lasts
+/// up to a minute.
+const FOR_EVER: Duration = Duration::from_secs(90);
 
 /// The workload.
 #[derive(Default)]
@@ -37,7 +38,7 @@ impl ForeignKey {
         match tokio::time::timeout(FOR_EVER, client.query(statement)).await {
             Ok(answer) => answer.map(drop),
             Err(_) => {
-                self.stuck.lock().push(format!("no answer within a minute: {statement}"));
+                self.stuck.lock().push(format!("no answer within {FOR_EVER:?}: {statement}"));
                 Err(TargetError::new("08006", "no answer"))
             }
         }
