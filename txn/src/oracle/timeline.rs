@@ -14,7 +14,8 @@
 //!
 //! An *excursion* is a run of stretches after which the clock has returned to its former offset. The clock was
 //! evidently wrong meanwhile. So such a stretch has its true times as well as those that the clock showed, and its
-//! commits get the true ones.
+//! commits get the true ones. A clock that goes back and forth may have been right after all, so the gaps that it has shown
+//! there can make the time of another gap ambiguous.
 //!
 //! An age is counted back from the present, and is never ambiguous. Gaps count towards it, except as far as the clock
 //! was set back later.
@@ -107,12 +108,24 @@ impl Timeline {
             return claimed;
         }
 
+        let true_gaps = self.stretches_before_gap(wall, |stretch| stretch.true_offset);
+        if true_gaps.clone().next().is_none() {
+            return Err(UnknownTime::Forgotten);
+        }
+        // If the clock has gone back and forth, it may have been right during what looks like an excursion.
+        let shown_gaps = self.stretches_before_gap(wall, |stretch| stretch.shown_offset);
+        let rivals = shown_gaps.filter(|before| before.shown_offset != before.true_offset);
+        unique_moment(true_gaps.chain(rivals).map(|before| before.end)).unwrap_or(Err(UnknownTime::Forgotten))
+    }
+
+    /// The stretches that are followed by a gap with this wall time, if the clock has had these offsets.
+    fn stretches_before_gap(&self, wall: u64, offset: fn(&Stretch) -> i64) -> impl Iterator<Item = &Stretch> + Clone {
         let later = self.earlier.iter().chain([&self.present]).skip(1);
-        let gaps = self.earlier.iter().zip(later).filter(|(before, after)| {
-            before.end.saturating_add_signed(before.true_offset) < wall
-                && wall < after.start.saturating_add_signed(after.true_offset)
-        });
-        unique_moment(gaps.map(|(before, _)| before.end)).unwrap_or(Err(UnknownTime::Forgotten))
+        self.earlier.iter().zip(later).filter_map(move |(before, after)| {
+            let has_time = before.end.saturating_add_signed(offset(before)) < wall
+                && wall < after.start.saturating_add_signed(offset(after));
+            has_time.then_some(before)
+        })
     }
 
     /// The running time of the moment `age` ago.
@@ -216,6 +229,19 @@ mod tests {
         }
         let line = Seconds::new(&[(1000, 0), (1100, -900), (1160, 0)], 1200);
         assert_eq!(line.at(230), Ok(1130), "as the clock showed it");
+    }
+
+    #[test]
+    fn a_clock_that_goes_back_and_forth_gives_no_time_to_an_earlier_gap() {
+        // The clock is right from 1104 to 1120, with an outage of two seconds at 1112. Its last jump is dated to the last ID.
+        let line = Seconds::new(&[(1000, 0), (1100, 45), (1104, 0), (1112, 2), (1120, 47)], 1130);
+        assert_eq!([1111, 1115].map(|wall| line.at(wall)), [1111, 1113].map(Ok));
+        assert_eq!([1113, 1123].map(|wall| line.at(wall)), [Err(UnknownTime::Ambiguous); 2]);
+        assert_eq!(line.at(1102), Ok(1100));
+
+        let line = Seconds::new(&[(1000, 0), (1100, -900), (1160, 0), (1170, 500)], 1200);
+        assert_eq!(line.at(500), Err(UnknownTime::Forgotten));
+        assert_eq!(line.at(1300), Ok(1170));
     }
 
     #[test]
