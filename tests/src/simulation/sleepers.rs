@@ -14,7 +14,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// notice a silence. It is shorter than most election timeouts, after which the restarted replicas would wake their
 /// followers themselves.
 const WAKE_TIMEOUT: Duration = Duration::from_millis(1300);
-/// How long a cluster without clients may take to fall asleep.
+/// How long a cluster without clients may take to fall asleep after its last merge.
 const SLEEP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Waits for a sleeping leader and restarts its node within a second. Returns the followers that wrongly stay asleep.
@@ -72,8 +72,14 @@ fn sleeping(world: &World, at: usize, role: &Role) -> Vec<(RangeId, u64)> {
 /// # Errors
 /// One stays awake.
 pub(super) async fn all_asleep(world: &World) -> Result<(), String> {
-    let began = Instant::now();
+    let mut began = Instant::now();
+    let mut merges = world.merges();
     loop {
+        // The hundreds of ranges of a dropped table take minutes to merge.
+        if world.merges() > merges {
+            began = Instant::now();
+            merges = world.merges();
+        }
         let awake = (0..world.len()).find_map(|at| {
             let (node, _) = world.running(at)?;
             let views = node.store().all_views().into_iter().map(|view| view.descriptor.id);
@@ -86,7 +92,7 @@ pub(super) async fn all_asleep(world: &World) -> Result<(), String> {
             None => return Ok(()),
             Some((at, range)) if began.elapsed() > SLEEP_TIMEOUT => {
                 return Err(format!(
-                    "{range} is awake on n{} after {} s without clients",
+                    "{range} is awake on n{} after {} s without clients or merges",
                     at + 1,
                     SLEEP_TIMEOUT.as_secs()
                 ));
