@@ -57,20 +57,24 @@ impl Benchmark<'_> {
             biased;
             never = self.accompany(database, plan, &live, &mut faults, &mut cpu_ms_per_new_order) => match never {},
             never = stop_at_interrupt => match never {},
-            record = plan.run(database.target.clone(), wall_clock_micros(), live.clone()) => record.map_err(target_failure)?,
+            record = plan.run(database.target.clone(), wall_clock_micros(), live.clone()) => {
+                record.map_err(target_failure)?
+            }
         };
 
         let mut commit_paths = self.count_commits(database.target.as_ref()).await;
         commit_paths.iter_mut().for_each(|(path, count)| *count -= paths_before.get(path).unwrap_or(&0));
         let report = RunReport::new(database.description.clone(), plan, &record);
-        Ok(MeasuredRun {
+        let mut run = MeasuredRun {
             report,
             faults,
             cpu_ms_per_new_order,
             ramp: plan.options.ramp,
             orders: record.orders,
             commit_paths,
-        })
+        };
+        faults::judge_resumption(&mut run, self.args.node_count());
+        Ok(run)
     }
 
     /// Shows the progress of a run, injects its faults and reads its CPU time, until it is dropped.

@@ -7,8 +7,10 @@
 
 mod cluster;
 pub(super) mod node;
+mod resumption;
 
 pub(super) use cluster::ProcessCluster;
+pub(super) use resumption::judge_resumption;
 
 use super::super::units;
 use serde::Serialize;
