@@ -14,8 +14,8 @@ const APPLICATION: &str =
     "CREATE TABLE customer (id int PRIMARY KEY, name text); INSERT INTO customer VALUES (1, 'Ada');
     CREATE TABLE orders (buyer int REFERENCES customer); CREATE VIEW report AS SELECT * FROM orders";
 
-/// A folder, and a server that runs in it.
-async fn start_server() -> (TempDir, Server) {
+/// A folder, and a server that runs in its `n1`.
+pub(crate) async fn start_server() -> (TempDir, Server) {
     let folder = tempfile::tempdir().unwrap();
     let mut server = Server::new(folder.path().join("n1"), LOOPBACK);
     server.start(None);

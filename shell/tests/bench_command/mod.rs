@@ -6,21 +6,12 @@ mod flags;
 mod manual;
 mod signals;
 
-use crate::nodes::restartable::{self, LOOPBACK, Server};
+use crate::bench::start_server;
+use crate::nodes::restartable;
 use crate::support::{Ran, run};
 use quorate_bench::target::Target;
 use quorate_bench::tpcc::{LoadPlan, Options, SchemaLayout};
 use std::sync::Arc;
-use tempfile::TempDir;
-
-/// A folder, and a server that runs in its `n1`.
-async fn start_server() -> (TempDir, Server) {
-    let folder = tempfile::tempdir().unwrap();
-    let mut server = Server::new(folder.path().join("n1"), LOOPBACK);
-    server.start(None);
-    server.answers().await;
-    (folder, server)
-}
 
 /// Loads a few rows for each warehouse. Most transactions fail on them, so only a run's form can be tested.
 async fn load_small(url: &str, warehouses: i64, layout: SchemaLayout) {

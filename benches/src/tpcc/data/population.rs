@@ -85,7 +85,8 @@ pub(super) async fn populate(
             let mut connection = target.connect(worker).await?;
             while let Some(part) = jobs.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
                 let random = TerminalRandom::new(seed ^ part.seed(), constants);
-                let (connection, text) = (connection.as_mut(), String::new());
+                let connection = connection.as_mut();
+                let text = String::new();
                 Loader { connection, random, size, progress: &progress, text, rows: 0 }.load_part(*part).await?;
             }
             Ok::<(), TargetError>(())
@@ -176,8 +177,10 @@ impl Loader<'_> {
 
     async fn load_items(&mut self) -> Result<(), TargetError> {
         for i in 1..=self.size.items {
-            let (image, name) = (self.random.uniform(1, 10_000), self.random.text(14, 24));
-            let (price, data) = (self.random.uniform(100, 10_000), self.random.data());
+            let image = self.random.uniform(1, 10_000);
+            let name = self.random.text(14, 24);
+            let price = self.random.uniform(100, 10_000);
+            let data = self.random.data();
             let (whole, cents) = (price / 100, price % 100);
             self.add("item", format_args!("({i},{image},'{name}',{whole}.{cents:02},'{data}')"));
             self.send().await?;
@@ -187,20 +190,25 @@ impl Loader<'_> {
 
     fn random_address(&mut self) -> String {
         let r = &mut self.random;
-        let (s1, s2, city) = (r.text(10, 20), r.text(10, 20), r.text(10, 20));
+        let s1 = r.text(10, 20);
+        let s2 = r.text(10, 20);
+        let city = r.text(10, 20);
         format!("'{s1}','{s2}','{city}','{}','{}'", r.text(2, 2), r.zip())
     }
 
     async fn load_warehouse(&mut self, w: i64) -> Result<(), TargetError> {
-        let (name, address) = (self.random.text(6, 10), self.random_address());
+        let name = self.random.text(6, 10);
+        let address = self.random_address();
         let tax = self.random.uniform(0, 2000);
         // Each customer has paid 10.00.
-        let (district_ytd, warehouse_ytd) = (10 * self.size.customers, 100 * self.size.customers);
+        let district_ytd = 10 * self.size.customers;
+        let warehouse_ytd = 100 * self.size.customers;
         self.add("warehouse", format_args!("({w},'{name}',{address},0.{tax:04},{warehouse_ytd}.00)"));
         self.send().await?;
         self.flush().await?;
         for d in 1..=10 {
-            let (name, address) = (self.random.text(6, 10), self.random_address());
+            let name = self.random.text(6, 10);
+            let address = self.random_address();
             let tax = self.random.uniform(0, 2000);
             let next = self.size.customers + 1;
             self.add("district", format_args!("({d},{w},'{name}',{address},0.{tax:04},{district_ytd}.00,{next})"));
@@ -227,8 +235,10 @@ impl Loader<'_> {
         for c in 1..=self.size.customers {
             // The first thousand customers carry every last name once (clause 4.3.3.1).
             let last = if c <= 1000 { last_name(c - 1) } else { self.random.last_name() };
-            let (first, address) = (self.random.text(8, 16), self.random_address());
-            let (phone, discount) = (self.random.digits(16, 16), self.random.uniform(0, 5000));
+            let first = self.random.text(8, 16);
+            let address = self.random_address();
+            let phone = self.random.digits(16, 16);
+            let discount = self.random.uniform(0, 5000);
             let credit = if self.random.percent_chance(10) { "BC" } else { "GC" };
             let data = self.random.text(300, 500);
             self.add(
@@ -250,7 +260,8 @@ impl Loader<'_> {
     }
 
     async fn load_orders(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
-        let (orders, delivered) = (self.size.customers, self.size.delivered_orders());
+        let orders = self.size.customers;
+        let delivered = self.size.delivered_orders();
         let mut customers: Vec<i64> = (1..=orders).collect();
         self.random.shuffle(&mut customers);
         let counts: Vec<i64> = (0..orders).map(|_| self.random.uniform(5, 15)).collect();
@@ -269,7 +280,8 @@ impl Loader<'_> {
         for (at, lines) in counts.iter().enumerate() {
             let o = at as i64 + 1;
             for number in 1..=*lines {
-                let (item, info) = (self.random.uniform(1, self.size.items), self.random.text(24, 24));
+                let item = self.random.uniform(1, self.size.items);
+                let info = self.random.text(24, 24);
                 let (when, cents) =
                     if o <= delivered { ("now()", 0) } else { ("NULL", self.random.uniform(1, 999_999)) };
                 let (whole, cents) = (cents / 100, cents % 100);

@@ -101,7 +101,13 @@ pub(super) struct TpccArgs {
     )]
     pub warehouses: i64,
     /// This driver's share of the warehouses, for init and run
-    #[arg(long, value_name = "FIRST-LAST", value_parser = parse_range, help_heading = "Workload", hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "FIRST-LAST",
+        value_parser = parse_range,
+        help_heading = "Workload",
+        hide_short_help = true
+    )]
     pub range: Option<RangeInclusive<i64>>,
     /// Clients that work at the same time; 1,8,64 is a sweep
     ///
@@ -114,7 +120,14 @@ pub(super) struct TpccArgs {
     #[arg(long, help_heading = "Workload")]
     pub spec: bool,
     /// Transactions a second of all clients; latency counts from the intended start
-    #[arg(long, value_name = "N", value_parser = parse_rate, conflicts_with = "spec", help_heading = "Workload", hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "N",
+        value_parser = parse_rate,
+        conflicts_with = "spec",
+        help_heading = "Workload",
+        hide_short_help = true
+    )]
     pub rate: Option<f64>,
     /// Time of the measurement
     #[arg(

@@ -21,8 +21,8 @@ const TICKS_PER_SECOND: f64 = 100.0;
 /// The most readings of a process whose children keep ending meanwhile.
 const MAX_READINGS: usize = 10;
 
-const SESSION_SQL: &str = "SELECT host(inet_server_addr()), inet_server_port(), host(inet_client_addr()), inet_client_port(), \
-                           pg_backend_pid()";
+const SESSION_SQL: &str = "SELECT host(inet_server_addr()), inet_server_port(), \
+                           host(inet_client_addr()), inet_client_port(), pg_backend_pid()";
 const NODES_SQL: &str = "SELECT address FROM quorate.nodes";
 const STANDBYS_SQL: &str = "SELECT host(client_addr), client_port FROM pg_stat_replication";
 

@@ -117,12 +117,19 @@ impl Series {
                 ("load", describe_runs(&first.runs, "turn", true)),
             ],
             columns: comparison_columns(sides, ratio.as_ref()),
-            legend: "ratio: first over second; p90: of new orders in ms; CPU: ms of the servers for a new order, where known",
+            legend: "ratio: first over second; p90: of new orders in ms; \
+                     CPU: ms of the servers for a new order, where known",
             findings: [vec![("ratio", ratio_text)], describe_checks(&[first, second])].concat(),
             rates: sides.map(|(side, of)| line(side, &of.runs, nopm)).into(),
             latencies: sides.map(|(side, of)| line(&format!("p90 {side}"), &of.runs, |run| new_order(run).p90)).into(),
             ends: [1, first.runs.len()].map(|turn| format!("turn {turn}")),
-            json: json!({"schema": 1, "pass": failures.is_empty(), "failures": failures, "ratio": ratio, "databases": databases}),
+            json: json!({
+                "schema": 1,
+                "pass": failures.is_empty(),
+                "failures": failures,
+                "ratio": ratio,
+                "databases": databases,
+            }),
             failures,
         }
     }

@@ -56,19 +56,20 @@ impl<'a> Timeline<'a> {
                 h2 { "New orders a minute" }
                 .over-time.tall { (self.render_labels()) (self.render_chart(&orders, Unit::Count)) }
             }
-            section.card {
-                h2 { "Latency of all transactions" }
-                .over-time { (self.render_chart(&percentiles, Unit::Milliseconds)) }
-            }
+            (self.render_card("Latency of all transactions", &percentiles, Unit::Milliseconds))
             .charts.pair {
-                section.card { h2 { "90th percentile by kind" } .over-time { (self.render_chart(&by_kind, Unit::Milliseconds)) } }
-                section.card { h2 { "Failed attempts a second" } .over-time { (self.render_chart(&failures, Unit::Count)) } }
+                (self.render_card("90th percentile by kind", &by_kind, Unit::Milliseconds))
+                (self.render_card("Failed attempts a second", &failures, Unit::Count))
             }
         }
     }
 
     fn line(&self, name: &str, value: impl Fn(&TimelineStep) -> Option<f64>) -> Line {
         Line { name: name.to_owned(), values: self.steps.iter().map(value).collect() }
+    }
+
+    fn render_card(&self, title: &str, lines: &[Line], unit: Unit) -> Markup {
+        html! { section.card { h2 { (title) } .over-time { (self.render_chart(lines, unit)) } } }
     }
 
     fn render_chart(&self, lines: &[Line], unit: Unit) -> Markup {
@@ -88,10 +89,9 @@ impl<'a> Timeline<'a> {
         html! {
             .mark-labels { @for mark in &self.marks {
                 @let (left, width) = self.extent(mark);
+                @let style = format!("margin-left: {left:.2}%; width: {width:.2}%");
                 // A label in the right half grows to the left, so that it stays inside the card.
-                div class={ (mark.colour) @if left > 50.0 { " late" } } style=(format!("margin-left: {left:.2}%; width: {width:.2}%")) {
-                    (mark.label)
-                }
+                div class={ (mark.colour) @if left > 50.0 { " late" } } style=(style) { (mark.label) }
             } }
         }
     }

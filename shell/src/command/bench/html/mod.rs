@@ -57,7 +57,9 @@ pub(super) fn render_series(series: &Series) -> String {
             h2 { "Runs" }
             .scroll { table {
                 tr { @for column in &series.columns { th.n { (column.heading) } } }
-                @for row in 0..series.row_count() { tr { @for column in &series.columns { td.n { (column.cells[row]) } } } }
+                @for row in 0..series.row_count() {
+                    tr { @for column in &series.columns { td.n { (column.cells[row]) } } }
+                }
             } }
             p.dim { (series.legend) }
         }

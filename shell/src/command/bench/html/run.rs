@@ -44,8 +44,8 @@ fn describe_run(run: &MeasuredRun) -> Vec<(&'static str, String)> {
     }
     lines.extend(run.faults.iter().map(|fault| ("fault", fault.to_string())));
     if let Some(OrderVerification { acknowledged, missing: 0, .. }) = orders {
-        lines
-            .push(("orders", format!("all {} acknowledged orders are in the database", grouped(*acknowledged as f64))));
+        let count = grouped(*acknowledged as f64);
+        lines.push(("orders", format!("all {count} acknowledged orders are in the database")));
     }
     lines.push(("checked", checked.join("; ")));
     lines
@@ -56,11 +56,16 @@ fn render_clauses(spec: &SpecReport) -> Markup {
         section.card {
             h2 { "The specification's rules" }
             p { (format!(
-                "{:.1} new orders a minute with the rolled-back ones: an efficiency of {:.1} % of {:.2}, unaudited. The deck allows {:.1} %.",
+                "{:.1} new orders a minute with the rolled-back ones: an efficiency of {:.1} % of {:.2}, \
+                 unaudited. The deck allows {:.1} %.",
                 spec.new_orders_per_minute, spec.efficiency, spec.ceiling, spec.max_efficiency
             )) }
             .scroll { table { @for of in &spec.clauses {
-                @let colour = match of.verdict { ClauseVerdict::Met => "ok", ClauseVerdict::Missed => "bad", _ => "idle" };
+                @let colour = match of.verdict {
+                    ClauseVerdict::Met => "ok",
+                    ClauseVerdict::Missed => "bad",
+                    _ => "idle",
+                };
                 tr {
                     td.dim { (of.clause) } td.wraps { (of.rule) }
                     td.n { (of.measured_text()) }
@@ -79,7 +84,10 @@ fn render_commit_paths(paths: &BTreeMap<String, i64>) -> Markup {
             table { @for (path, count) in paths {
                 @let share = format!("{:.1}", *count as f64 * 100.0 / all);
                 tr {
-                    td.wide { (path) svg.bar viewBox="0 0 100 4" preserveAspectRatio="none" { rect width=(share) height="4" {} } }
+                    td.wide {
+                        (path)
+                        svg.bar viewBox="0 0 100 4" preserveAspectRatio="none" { rect width=(share) height="4" {} }
+                    }
                     td.n { (grouped(*count as f64)) } td.n { (share) " %" }
                 }
             } }
@@ -88,15 +96,18 @@ fn render_commit_paths(paths: &BTreeMap<String, i64>) -> Markup {
 }
 
 fn render_transactions(report: &Report) -> Markup {
+    let headings = ["Count", "Mix", "p50", "p90", "p99", "p99.9", "Longest", "Retries per commit", "Errors"];
     html! {
         section.card {
             h2 { "Transactions" }
             .scroll { table {
-                tr { th { "Kind" } @for heading in ["Count", "Mix", "p50", "p90", "p99", "p99.9", "Longest", "Retries per commit", "Errors"] { th.n { (heading) } } }
+                tr { th { "Kind" } @for heading in headings { th.n { (heading) } } }
                 @for of in &report.types {
                     tr {
                         td { (of.name) } td.n { (grouped(of.count as f64)) } td.n { (format!("{:.1} %", of.mix)) }
-                        @for time in [of.p50, of.p90, of.p99, of.p999, of.max] { td.n { (Unit::Milliseconds.show(time)) } }
+                        @for time in [of.p50, of.p90, of.p99, of.p999, of.max] {
+                            td.n { (Unit::Milliseconds.show(time)) }
+                        }
                         td.n { (format!("{:.3}", of.retries)) } td.n { (of.errors) }
                     }
                 }
@@ -113,7 +124,10 @@ fn render_consistency(conditions: &[ConsistencyCondition]) -> Markup {
             .scroll { table { @for ConsistencyCondition { clause, rule, violations } in conditions {
                 tr {
                     td.dim { (clause) } td.wraps { (rule) }
-                    td.n { @if *violations == 0 { span.badge.ok { "holds" } } @else { span.badge.bad { (violations) " violations" } } }
+                    td.n {
+                        @if *violations == 0 { span.badge.ok { "holds" } }
+                        @else { span.badge.bad { (violations) " violations" } }
+                    }
                 }
             } } }
         }
