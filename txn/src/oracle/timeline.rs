@@ -14,8 +14,8 @@
 //!
 //! An *excursion* is a run of stretches after which the clock has returned to its former offset. The clock was
 //! evidently wrong meanwhile. So such a stretch has its true times as well as those that the clock showed, and its
-//! commits get the true ones. A clock that goes back and forth may have been right after all, so the gaps that it has shown
-//! there can make the time of another gap ambiguous.
+//! commits get the true ones. If the clock goes back and forth, it may have been right in the excursion after all. The gaps
+//! that it has shown there then make their times ambiguous.
 //!
 //! An age is counted back from the present, and is never ambiguous. Gaps count towards it, except as far as the clock
 //! was set back later.
@@ -50,6 +50,15 @@ struct Stretch {
 }
 
 impl Stretch {
+    fn is_in_excursion(&self) -> bool {
+        self.shown_offset != self.true_offset
+    }
+
+    /// Whether the clock had this offset, within the skew.
+    fn shows_offset(&self, offset: i64) -> bool {
+        self.shown_offset.abs_diff(offset) <= MAX_CLOCK_SKEW_MICROS
+    }
+
     /// The running time at which a clock with this offset showed `wall`, if that is within the stretch.
     fn claim(&self, wall: u64, offset: i64) -> Option<u64> {
         Some(to_running_time(wall, offset)).filter(|time| (self.start..=self.end).contains(time))
@@ -104,22 +113,25 @@ impl Timeline {
         }
 
         let claims = |stretch: &Stretch| [stretch.shown_offset, stretch.true_offset].map(|it| stretch.claim(wall, it));
-        if let Some(claimed) = unique_moment(self.earlier.iter().flat_map(claims).flatten()) {
-            return claimed;
+        let mut moments = Vec::from_iter(self.earlier.iter().flat_map(claims).flatten());
+        if moments.is_empty() {
+            moments.extend(self.stretches_before_gap(wall, |it| it.true_offset).map(|before| before.end));
         }
+        if !moments.is_empty() {
+            let shown_gaps = self.stretches_before_gap(wall, |it| it.shown_offset);
+            moments.extend(shown_gaps.filter(|before| self.may_have_been_right(before)).map(|before| before.end));
+        }
+        unique_moment(&moments)
+    }
 
-        let true_gaps = self.stretches_before_gap(wall, |stretch| stretch.true_offset);
-        if true_gaps.clone().next().is_none() {
-            return Err(UnknownTime::Forgotten);
-        }
-        // If the clock has gone back and forth, it may have been right during what looks like an excursion.
-        let shown_gaps = self.stretches_before_gap(wall, |stretch| stretch.shown_offset);
-        let rivals = shown_gaps.filter(|before| before.shown_offset != before.true_offset);
-        unique_moment(true_gaps.chain(rivals).map(|before| before.end)).unwrap_or(Err(UnknownTime::Forgotten))
+    /// Whether a stretch of an excursion has the offset of an earlier one that counts as right.
+    fn may_have_been_right(&self, stretch: &Stretch) -> bool {
+        let mut before = self.earlier.iter().take_while(|it| it.start < stretch.start);
+        stretch.is_in_excursion() && before.any(|it| !it.is_in_excursion() && it.shows_offset(stretch.shown_offset))
     }
 
     /// The stretches that are followed by a gap with this wall time, if the clock has had these offsets.
-    fn stretches_before_gap(&self, wall: u64, offset: fn(&Stretch) -> i64) -> impl Iterator<Item = &Stretch> + Clone {
+    fn stretches_before_gap(&self, wall: u64, offset: fn(&Stretch) -> i64) -> impl Iterator<Item = &Stretch> {
         let later = self.earlier.iter().chain([&self.present]).skip(1);
         self.earlier.iter().zip(later).filter_map(move |(before, after)| {
             let has_time = before.end.saturating_add_signed(offset(before)) < wall
@@ -149,17 +161,17 @@ impl Timeline {
     }
 }
 
-/// The last of some running times, if all lie within the skew of clocks; `None` if there are none.
-fn unique_moment(times: impl Iterator<Item = u64> + Clone) -> Option<Result<u64, UnknownTime>> {
-    let first = times.clone().min()?;
-    times.max().map(|last| if last - first <= MAX_CLOCK_SKEW_MICROS { Ok(last) } else { Err(UnknownTime::Ambiguous) })
+/// The last of some running times, if there are any and all lie within the skew of clocks.
+fn unique_moment(times: &[u64]) -> Result<u64, UnknownTime> {
+    let (first, last) = times.iter().min().zip(times.iter().max()).ok_or(UnknownTime::Forgotten)?;
+    if last - first <= MAX_CLOCK_SKEW_MICROS { Ok(*last) } else { Err(UnknownTime::Ambiguous) }
 }
 
 fn correct_excursions(stretches: &mut [Stretch]) {
     let mut after = stretches.len().saturating_sub(1);
     while after > 0 {
         let offset = stretches[after].shown_offset;
-        let agrees = |at: &usize| stretches[*at].shown_offset.abs_diff(offset) <= MAX_CLOCK_SKEW_MICROS;
+        let agrees = |at: &usize| stretches[*at].shows_offset(offset);
         let before = (0..after).rev().take(MAX_EXCURSION_STEPS).find(agrees).unwrap_or(after - 1);
         // Of two offsets, the greater dates no commit too early.
         let true_offset = offset.max(stretches[before].shown_offset);
@@ -239,9 +251,17 @@ mod tests {
         assert_eq!([1113, 1123].map(|wall| line.at(wall)), [Err(UnknownTime::Ambiguous); 2]);
         assert_eq!(line.at(1102), Ok(1100));
 
-        let line = Seconds::new(&[(1000, 0), (1100, -900), (1160, 0), (1170, 500)], 1200);
-        assert_eq!(line.at(500), Err(UnknownTime::Forgotten));
-        assert_eq!(line.at(1300), Ok(1170));
+        let line = Seconds::new(&[(1000, 0), (1100, 45), (1104, 0), (1164, 2), (1170, 47)], 1200);
+        assert_eq!(line.at(1165), Err(UnknownTime::Ambiguous));
+    }
+
+    #[test]
+    fn one_excursion_leaves_the_outages_around_it_alone() {
+        for wrong in [1820, -880] {
+            let line = Seconds::new(&[(1000, 0), (1060, 20), (1600, wrong), (1660, 20), (1680, 50)], 1700);
+            assert_eq!([1070, 1710].map(|wall| line.at(wall)), [1060, 1680].map(Ok));
+            assert_eq!(line.at(900), Err(UnknownTime::Forgotten));
+        }
     }
 
     #[test]
