@@ -1,6 +1,6 @@
 //! Signals: those that end a phase of the command, and those with which it kills its nodes.
 
-use super::{load_small, start_server};
+use super::{bench, execute, load_small, start_server};
 use crate::support::{Ran, kill_command, quorate, until};
 use quorate_bench::tpcc::SchemaLayout;
 use serde_json::Value;
@@ -133,4 +133,16 @@ async fn a_kill_ends_a_process_and_an_interrupted_run_is_reported() {
     let has_ended = Vec::from_iter(report["faults"].as_array().unwrap().iter().map(|fault| fault["until"].is_number()));
     assert_eq!((&report["interrupted"], has_ended), (&true.into(), vec![false, true, false]));
     assert_eq!(processes_in(folder.path()), [""; 0]);
+}
+
+#[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
+async fn a_run_fails_if_no_order_commits_after_its_faults() {
+    let (folder, mut server) = start_server().await;
+    load_small(&server.url(), 1, SchemaLayout::Plain).await;
+    execute(&server.url(), "DELETE FROM item").await;
+    server.kill();
+    let run = format!("run --dir {} --nodes 1 --clients 1 --ramp 0s --duration 17s", folder.path().display());
+    let ran = bench(&format!("{run} --kill 1@0s..100ms"), 4, "node 1 restarted");
+    assert!(ran.out.contains("no new-order committed in the last 15 s"), "{ran:?}");
 }

@@ -73,7 +73,7 @@ impl Benchmark<'_> {
             orders: record.orders,
             commit_paths,
         };
-        faults::judge_resumption(&mut run, self.args.node_count());
+        faults::judge_resumption(&mut run, plan, self.args.node_count());
         Ok(run)
     }
 

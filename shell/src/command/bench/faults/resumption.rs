@@ -4,52 +4,39 @@
 
 use super::super::measure::MeasuredRun;
 use super::InjectedFault;
+use quorate_bench::tpcc::{RunPlan, TerminalPacing};
 
-/// The time that a cluster gets after the last fault. A terminal takes ten seconds to leave a silent node.
-const RESUME_TIMEOUT_SECONDS: f64 = 15.0;
+/// The last seconds of a run, in which a new order must commit. A terminal takes ten to leave a silent node.
+const JUDGED_SECONDS: f64 = 15.0;
 
-#[derive(Debug, PartialEq)]
-enum Resumption {
-    Resumed,
-    /// No new order has committed in so many seconds.
-    Stalled(f64),
-    /// The run has ended too soon, or its lasting faults may have taken the majority.
-    Undecided,
-}
-
-/// Fails a run on so many `nodes` if no new order commits after its last fault has begun or ended.
-pub(in crate::command::bench) fn judge_resumption(run: &mut MeasuredRun, nodes: usize) {
-    let ramp = run.ramp.as_secs_f64();
-    let last_busy_step = run.report.timeline.iter().rfind(|step| step.nopm > 0.0).map(|step| step.start - ramp);
-    match resumption(&run.faults, nodes, last_busy_step, run.report.summary.seconds) {
-        Resumption::Undecided => return,
-        Resumption::Resumed => {}
-        Resumption::Stalled(seconds) => {
-            run.fail(format!("no new-order committed in the {seconds:.0} s after the last fault"));
-        }
+/// Fails a run on so many `nodes` that ends without new orders, long after its last fault has begun or ended.
+pub(in crate::command::bench) fn judge_resumption(run: &mut MeasuredRun, plan: &RunPlan, nodes: usize) {
+    // Terminals that pause may have nothing to submit in those seconds.
+    let has_pauses = plan.spec || plan.rate.is_some() || plan.options.pace != TerminalPacing::None;
+    let judged_from = run.report.summary.seconds - JUDGED_SECONDS;
+    if has_pauses || !should_work_from(judged_from, &run.faults, nodes) {
+        return;
     }
+
     run.report.checked.push("work after the last fault".to_owned());
+    let ramp = run.ramp.as_secs_f64();
+    let mut judged = run.report.timeline.iter().filter(|step| step.start + step.seconds - ramp > judged_from);
+    if !judged.any(|step| step.nopm > 0.0) {
+        run.fail(format!("no new-order committed in the last {JUDGED_SECONDS} s, after the faults"));
+    }
 }
 
-/// `last_busy_step` is the start of the last step with a new order. All times count from the start of the measurement.
-fn resumption(faults: &[InjectedFault], nodes: usize, last_busy_step: Option<f64>, end: f64) -> Resumption {
-    let Some(last_event) = faults.iter().map(|fault| fault.until.unwrap_or(fault.from)).max_by(f64::total_cmp) else {
-        return Resumption::Undecided;
-    };
-    if last_busy_step.is_some_and(|start| start >= last_event) {
-        return Resumption::Resumed;
-    }
+/// Whether there were faults, none has begun or ended after this second of the measurement, and they leave a majority.
+fn should_work_from(second: f64, faults: &[InjectedFault], nodes: usize) -> bool {
+    let has_settled = faults.iter().all(|fault| fault.until.unwrap_or(fault.from) <= second);
     // Two lasting faults can take the majority of a range with three replicas.
     let lasting = faults.iter().filter(|fault| fault.until.is_none()).count();
-    let has_majority = lasting <= usize::from(nodes >= 3);
-    let waited = end - last_event;
-    if has_majority && waited >= RESUME_TIMEOUT_SECONDS { Resumption::Stalled(waited) } else { Resumption::Undecided }
+    !faults.is_empty() && has_settled && lasting <= usize::from(nodes >= 3)
 }
 
 #[cfg(test)]
 mod tests {
     use super::super::FaultKind;
-    use super::Resumption::{Resumed, Stalled, Undecided};
     use super::*;
 
     fn kill(node: usize, from: f64, until: Option<f64>) -> InjectedFault {
@@ -58,16 +45,14 @@ mod tests {
 
     #[test]
     fn work_must_resume_given_time_and_a_majority() {
-        let restarted = [kill(1, 4.0, Some(9.0)), kill(2, 5.0, Some(6.0))];
-        assert_eq!(resumption(&restarted, 3, Some(9.0), 30.0), Resumed);
-        assert_eq!(resumption(&restarted, 3, Some(8.0), 30.0), Stalled(21.0));
-        assert_eq!(resumption(&restarted, 1, None, 30.0), Stalled(21.0));
-        assert_eq!(resumption(&restarted, 3, Some(8.0), 23.0), Undecided);
+        let restarted = [kill(1, 4.0, Some(9.0)), kill(1, 1.0, Some(2.0))];
+        assert!(should_work_from(9.0, &restarted, 1));
+        assert!(!should_work_from(8.0, &restarted, 3));
 
         let lasting = [kill(1, 4.0, None), kill(2, 5.0, None)];
-        assert_eq!(resumption(&lasting[..1], 3, Some(3.0), 30.0), Stalled(26.0));
-        assert_eq!(resumption(&lasting[..1], 2, Some(3.0), 30.0), Undecided);
-        assert_eq!(resumption(&lasting, 3, Some(3.0), 30.0), Undecided);
-        assert_eq!(resumption(&[], 3, None, 30.0), Undecided);
+        assert!(should_work_from(9.0, &lasting[..1], 3));
+        assert!(!should_work_from(9.0, &lasting[..1], 2));
+        assert!(!should_work_from(9.0, &lasting, 3));
+        assert!(!should_work_from(9.0, &[], 3));
     }
 }
