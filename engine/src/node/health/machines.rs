@@ -74,7 +74,8 @@ pub(in crate::node) struct MachineStates {
     own_disk: watch::Sender<DiskReport>,
     /// Held for moments only; no other lock is taken inside.
     peers: Mutex<BTreeMap<NodeId, PeerMachine>>,
-    changes: watch::Sender<()>,
+    /// A channel for each subscriber. One channel wakes its receivers in random order, so a seed would not replay.
+    subscribers: Mutex<Vec<watch::Sender<()>>>,
 }
 
 struct PeerMachine {
@@ -109,7 +110,7 @@ impl MachineStates {
             runtime,
             own_disk: watch::Sender::default(),
             peers: Mutex::default(),
-            changes: watch::Sender::default(),
+            subscribers: Mutex::default(),
         }
     }
 
@@ -125,7 +126,13 @@ impl MachineStates {
 
     /// Wakes its receiver when a level or the set of live nodes changes, or when a clock's offset moves by a second.
     pub(in crate::node) fn subscribe(&self) -> watch::Receiver<()> {
-        self.changes.subscribe()
+        let (sender, receiver) = watch::channel(());
+        self.subscribers.lock().push(sender);
+        receiver
+    }
+
+    fn wake_subscribers(&self) {
+        self.subscribers.lock().retain(|subscriber| subscriber.send(()).is_ok());
     }
 
     /// The last measurement of this node's disk.
@@ -136,7 +143,7 @@ impl MachineStates {
     /// Records a measurement of this node's disk. The peers hear of a new level at once.
     pub(in crate::node) fn set_own_disk(&self, disk: DiskReport) {
         if self.own_disk.send_if_modified(|own| std::mem::replace(own, disk).level != disk.level) {
-            self.changes.send_replace(());
+            self.wake_subscribers();
         }
     }
 
@@ -160,7 +167,7 @@ impl MachineStates {
             std::mem::replace(&mut peer.disk, report.disk)
         });
         if former.is_some_and(|former| former.level != report.disk.level) {
-            self.changes.send_replace(());
+            self.wake_subscribers();
         }
     }
 
@@ -191,7 +198,7 @@ impl MachineStates {
 
         drop(peers);
         if has_changed {
-            self.changes.send_replace(());
+            self.wake_subscribers();
         }
     }
 
@@ -203,7 +210,33 @@ impl MachineStates {
         let has_changed = peers.len() < before;
         drop(peers);
         if has_changed {
-            self.changes.send_replace(());
+            self.wake_subscribers();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+
+    #[tokio::test(start_paused = true)]
+    async fn subscribers_wake_in_a_fixed_order() {
+        let runtime = Runtime::seeded(1);
+        let machines = MachineStates::new(NodeId(1), runtime.clone());
+        let woken = Arc::new(Mutex::new(Vec::new()));
+        for number in 0..16 {
+            let mut changes = machines.subscribe();
+            let woken = woken.clone();
+            runtime.spawn(async move {
+                changes.changed().await.unwrap();
+                woken.lock().push(number);
+            });
+        }
+
+        runtime.sleep(Duration::from_millis(1)).await;
+        machines.set_own_disk(DiskReport { level: FreeSpaceLevel::Full, ..DiskReport::default() });
+        runtime.sleep(Duration::from_millis(1)).await;
+        assert_eq!(*woken.lock(), Vec::from_iter(0..16));
     }
 }
