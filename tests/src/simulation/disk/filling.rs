@@ -26,6 +26,8 @@ const INSERT_PAUSE: Duration = Duration::from_millis(100);
 const FILL_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long the client waits for a node that may be down or paused.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time in which the nodes measure their enlarged disks and tell each other. Until then they refuse writes.
+const RESUME_TIME: Duration = Duration::from_secs(3);
 
 pub(in crate::simulation) async fn set_up(target: &dyn Target) -> Result<(), TargetError> {
     target.connect(0).await?.batch(&format!("CREATE DATABASE {DATABASE}")).await?;
@@ -49,6 +51,7 @@ pub(in crate::simulation) async fn strike(world: Arc<World>, target: Arc<dyn Tar
     if is_majority_of_a_range(&world, &run_out) {
         world.found(format!("the disks of the nodes {run_out:?} have run out of space"));
     }
+    sleep(RESUME_TIME).await;
 }
 
 /// Whether these nodes are a majority of some range's voters, by any running node's knowledge.
