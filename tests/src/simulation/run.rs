@@ -34,6 +34,8 @@ const REST_TIMEOUT: Duration = Duration::from_secs(120);
 const HEAL_DEADLINE: Duration = Duration::from_secs(600);
 /// Virtual time of a whole run, which is far above the sum of its steps' limits.
 const RUN_TIMEOUT: Duration = Duration::from_secs(3_600);
+/// Virtual time in which a coordinator learns of its commit in a sound cluster.
+const ANSWER_TIME: Duration = Duration::from_secs(1);
 /// Splits of one storm.
 const STORM_SPLITS: usize = 12;
 /// Sessions of one run.
@@ -283,22 +285,34 @@ async fn play(
     }
     rest(world, Attempts::Decided).await?;
     report.violations.extend(sleepers::all_asleep(world).await.err());
-    match ClusterState::read(&world.states()) {
-        Ok(mut state) => {
-            world.complete(&mut state);
-            report.violations.extend(state.contradictions.iter().cloned());
-            let transactions = world.witnessed().take();
-            for witness in &transactions {
-                let kind = match witness.seen.end {
-                    TransactionEnd::Committed(_) => 0,
-                    TransactionEnd::Aborted => 1,
-                    TransactionEnd::Unknown => 2,
-                };
-                report.transactions[kind] += 1;
-            }
-            report.violations.extend(witness::check(&transactions, &state));
+    let checked = check_transactions(world, report).await;
+    report.violations.extend(checked.err());
+    Ok(())
+}
+
+/// Compares all transactions that have ended with the final state, and counts them.
+async fn check_transactions(world: &World, report: &mut RunReport) -> Result<(), String> {
+    let mut transactions = Vec::new();
+    for is_last in [false, true] {
+        let mut state =
+            ClusterState::read(&world.states()).map_err(|error| format!("the state cannot be read: {error}"))?;
+        world.complete(&mut state);
+        transactions.extend(world.witnessed().take());
+        let found = witness::check(&transactions, &state);
+        if is_last || found.is_empty() || !state.contradictions.is_empty() {
+            report.violations.extend(state.contradictions.iter().cloned().chain(found));
+            break;
         }
-        Err(error) => report.violations.push(format!("the state cannot be read: {error}")),
+        // A node's own transaction may have committed, and not have its answer yet.
+        tokio::time::sleep(ANSWER_TIME).await;
+    }
+    for witness in &transactions {
+        let kind = match witness.seen.end {
+            TransactionEnd::Committed(_) => 0,
+            TransactionEnd::Aborted => 1,
+            TransactionEnd::Unknown => 2,
+        };
+        report.transactions[kind] += 1;
     }
     Ok(())
 }
