@@ -5,6 +5,7 @@ use super::world::World;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, RangeId, Role};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -14,8 +15,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// notice a silence. It is shorter than most election timeouts, after which the restarted replicas would wake their
 /// followers themselves.
 const WAKE_TIMEOUT: Duration = Duration::from_millis(1300);
-/// How long a cluster without clients may take to fall asleep after its last merge.
+/// How long a cluster without clients may take to fall asleep.
 const SLEEP_TIMEOUT: Duration = Duration::from_secs(60);
+/// The further time for each range: those of a dropped table are emptied and merged one by one.
+const SLEEP_TIMEOUT_PER_RANGE: Duration = Duration::from_secs(1);
 
 /// Waits for a sleeping leader and restarts its node within a second. Returns the followers that wrongly stay asleep.
 pub(super) async fn restart_leader(world: Arc<World>, fault: Fault, plan: Vec<Fault>) -> Vec<String> {
@@ -72,14 +75,11 @@ fn sleeping(world: &World, at: usize, role: &Role) -> Vec<(RangeId, u64)> {
 /// # Errors
 /// One stays awake.
 pub(super) async fn all_asleep(world: &World) -> Result<(), String> {
-    let mut began = Instant::now();
-    let mut merges = world.merges();
+    let began = Instant::now();
+    let views = (0..world.len()).filter_map(|at| world.running(at)).flat_map(|(node, _)| node.store().all_views());
+    let ranges = BTreeSet::from_iter(views.map(|view| view.descriptor.id)).len();
+    let limit = SLEEP_TIMEOUT + SLEEP_TIMEOUT_PER_RANGE * ranges as u32;
     loop {
-        // The hundreds of ranges of a dropped table take minutes to merge.
-        if world.merges() > merges {
-            began = Instant::now();
-            merges = world.merges();
-        }
         let awake = (0..world.len()).find_map(|at| {
             let (node, _) = world.running(at)?;
             let views = node.store().all_views().into_iter().map(|view| view.descriptor.id);
@@ -90,12 +90,8 @@ pub(super) async fn all_asleep(world: &World) -> Result<(), String> {
         });
         match awake {
             None => return Ok(()),
-            Some((at, range)) if began.elapsed() > SLEEP_TIMEOUT => {
-                return Err(format!(
-                    "{range} is awake on n{} after {} s without clients or merges",
-                    at + 1,
-                    SLEEP_TIMEOUT.as_secs()
-                ));
+            Some((at, range)) if began.elapsed() > limit => {
+                return Err(format!("{range} is awake on n{} after {} s without clients", at + 1, limit.as_secs()));
             }
             Some(_) => sleep(5 * POLL_INTERVAL).await,
         }
