@@ -4,9 +4,11 @@
     cargo build --release -p quorate-cli
     cargo build --release -p quorate-cli -p quorate-bench --features embedded --bin embedded
     benches/counts/main.py target/release/quorate target/release/embedded
+    benches/counts/main.py target/release/quorate --only scans
 
 Embedded statements are counted on their own thread, with their allocations, and beside SQLite's. Those of a server are counted on all of
-its threads, with their share of a commit, and come from pgbench. Needs valgrind, psql and pgbench, and takes about two minutes.
+its threads, with their share of a commit, and come from pgbench. The scans of `scans.py` are counted for each row, from table files and
+after three earlier runs; `first_scan` is the filtered sum right after a start. Needs valgrind, psql and pgbench, and takes about three minutes.
 """
 
 import argparse
@@ -22,12 +24,16 @@ from typing import NamedTuple
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
+import scans
 from measure import emit
 from nodes import PORT, Cluster
 
 RECORD = Path(__file__).with_name("record.txt")
 TOLERANCE = 1.05
 ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign"}
+PSQL = "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1"
+PARTS = "embedded", "statements", "scans"
+WARM_UP_SCANS = 3
 
 ROWS = 8000
 # The steps of `benches/embedded/main.rs` that run on one thread, by their numbers, with the operations in each.
@@ -127,7 +133,7 @@ class Server:
         subprocess.run(command, input=script, env=self.environment, text=True, check=True, capture_output=True)
 
     def sql(self, text: str) -> None:
-        self.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", script=text)
+        self.run(*PSQL, script=text)
 
     def control(self, option: str) -> None:
         self.run("callgrind_control", option, str(self.process.pid))
@@ -149,7 +155,7 @@ def count_server(server: Server) -> Iterator[Count]:
         command = [pgbench, "--no-vacuum", "--protocol=prepared", "--define=n=0", "--define=w=1", "--file=-", "--transactions=50"]
         yield Count(name, server.instructions(name, *command, script=script) / 1000)
     for name, statement in ON_MANY.items():
-        yield Count(name, server.instructions(name, "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", script=statement) / 2000)
+        yield Count(name, server.instructions(name, *PSQL, script=statement) / 2000)
     # The three statements of a line of a new order, in a procedure.
     command = [pgbench, "--no-vacuum", "--protocol=prepared", "--define=n=0", "--file=-", "--transactions=100"]
     script = "\\set n :n + 9\nCALL order_lines(1, :n);"
@@ -167,11 +173,35 @@ def count_server(server: Server) -> Iterator[Count]:
     yield count_alone("login_by_password", *ALONE["login"])
 
 
+def count_scans(cluster: Cluster, folder: Path) -> Iterator[Count]:
+    scans.load(cluster[1].start())
+    cluster.stop()
+    server = Server(cluster, folder)
+
+    def count(name: str, statement: str) -> Count:
+        server.control("--instr=on")
+        instructions = server.instructions(name, *PSQL, script=statement)
+        server.control("--instr=off")
+        return Count(name, instructions / scans.LINES)
+
+    yield count("first_scan", scans.FILTERED_SUM)
+    for name, statement in scans.STATEMENTS.items():
+        server.sql(f"{statement};\n" * WARM_UP_SCANS)
+        yield count(name, statement)
+
+
 def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
-    if arguments.embedded:
+    def new_cluster() -> Cluster:
+        return Cluster("--http-addr=off", binary=arguments.quorate, port=arguments.port)
+
+    if arguments.embedded and "embedded" in arguments.only:
         yield from count_embedded(arguments.embedded, folder)
-    with Cluster("--http-addr=off", binary=arguments.quorate, port=arguments.port) as cluster:
-        yield from count_server(Server(cluster, folder))
+    if "statements" in arguments.only:
+        with new_cluster() as cluster:
+            yield from count_server(Server(cluster, folder))
+    if "scans" in arguments.only:
+        with new_cluster() as cluster:
+            yield from count_scans(cluster, folder)
 
 
 def main() -> None:
@@ -179,6 +209,7 @@ def main() -> None:
     parser.add_argument("quorate", help="the server, of this release or an earlier one")
     parser.add_argument("embedded", nargs="?", help="the benchmark of the embedded API")
     parser.add_argument("--port", type=int, default=PORT, help="the node uses PORT+1 and PORT+11")
+    parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="the parts that are counted")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the profiles there, for callgrind_annotate")
     parser.add_argument("--record", action="store_true", help="write the counts to record.txt")
     arguments = parser.parse_args()
