@@ -146,7 +146,8 @@ async fn a_time_that_was_shown_twice_is_refused() {
     sleep(SECOND).await;
     write(&world, 3).await;
     assert_eq!(read_at(&world, 0, first, 0).await, Err(SqlState::INVALID_PARAMETER_VALUE));
-    assert_eq!(read_at(&world, 0, first, DAY / 2).await, Ok(2), "the state at the gap");
+    let in_gap = read_at(&world, 0, first, DAY / 2).await;
+    assert_eq!(in_gap, Err(SqlState::INVALID_PARAMETER_VALUE), "the clock may have been behind by so much");
     end(&world).await;
 }
 

@@ -26,7 +26,7 @@
 //! | `running_clock.rs` | the running time, which no wall clock can move, and the steps of the wall clock |
 //! | `agreed_clock.rs` | corrects this node's wall clock by the median of all |
 //! | `time_samples.rs`, `time_log.rs` | the running times of IDs, in memory and in the log |
-//! | `timeline.rs` | translates between wall times and running times |
+//! | `timeline/` | translates between wall times and running times |
 //! | `past.rs`, `marks.rs` | answer with the ID of a time, and with the times of IDs |
 //!
 //! Invariant: IDs strictly increase over all leaders, and no ID is given to two commits.

@@ -29,6 +29,16 @@ const MICROS_PER_SLEWED_MICRO: u64 = 1_000;
 pub(super) struct ClockStep {
     pub start: u64,
     pub offset: i64,
+    pub kind: StepKind,
+}
+
+/// The event that has changed the offset.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum StepKind {
+    /// A new leader began, after an outage of unknown length and perhaps with another clock.
+    Takeover,
+    /// The wall clock jumped while a leader ran.
+    Jump,
 }
 
 /// The times that earlier leaders have left in the log.
@@ -63,7 +73,7 @@ impl RunningClock {
         let StoredTimes { mut steps, marks, burst_end } = stored;
         let oldest = marks.map_or(wall, |(oldest, _)| oldest);
         if steps.first().is_none_or(|first| marks.is_some() && oldest < first.start) {
-            steps.insert(0, ClockStep { start: oldest, offset: 0 });
+            steps.insert(0, ClockStep { start: oldest, offset: 0, kind: StepKind::Takeover });
         }
         let last = steps[steps.len() - 1];
 
@@ -95,7 +105,7 @@ impl RunningClock {
 
         let offset = difference(wall, self.latest);
         if offset.abs_diff(self.offset()) > MAX_INHERITED_ERROR_MICROS {
-            self.push_step(start, offset);
+            self.push_step(start, offset, StepKind::Takeover);
         }
     }
 
@@ -141,7 +151,7 @@ impl RunningClock {
         } else if !planted("clock-jump-unrecorded") {
             // The jump came after the last ID, whose closing is a microsecond later.
             let start = self.latest.saturating_add(1).min(now.saturating_sub(1));
-            self.push_step(start, self.offset().saturating_add(error));
+            self.push_step(start, self.offset().saturating_add(error), StepKind::Jump);
         }
         self.compared = now;
         self.latest = self.latest.max(now);
@@ -162,9 +172,9 @@ impl RunningClock {
         self.steps.last().map_or(0, |last| last.offset)
     }
 
-    fn push_step(&mut self, start: u64, offset: i64) {
+    fn push_step(&mut self, start: u64, offset: i64, kind: StepKind) {
         let earliest = self.steps.last().map_or(0, |last| last.start.saturating_add(1));
-        self.steps.push(ClockStep { start: start.max(earliest), offset });
+        self.steps.push(ClockStep { start: start.max(earliest), offset, kind });
     }
 
     pub fn steps(&self) -> &[ClockStep] {
@@ -252,6 +262,7 @@ mod tests {
         runtime.sleep(Duration::from_secs(1)).await;
         runtime.set_virtual_wall_clock(runtime.wall_clock_micros() + HOUR);
         assert_eq!(clock.now(&agreed), before + 1_000_000);
-        assert_eq!(clock.unstored_steps(), [ClockStep { start: before + 1, offset: HOUR.cast_signed() }]);
+        let jump = ClockStep { start: before + 1, offset: HOUR.cast_signed(), kind: StepKind::Jump };
+        assert_eq!(clock.unstored_steps(), [jump]);
     }
 }

@@ -9,7 +9,8 @@
 //!         02 'c'                 catalog ID
 //!         02 't' time (8, BE)    sample      the largest ID handed out before that time
 //!         02 'b'                 burst       IDs that have no closing yet were handed out before this time; absent if all have one
-//!         02 's' time (8, BE)    step        the wall time minus the running time from then on, in two's complement
+//!         02 's' time (8, BE)    step        the wall time minus the running time from then on, in two's complement;
+//!                                            then the byte 01 if the clock jumped, and nothing at a takeover
 //! ```
 //! The times are running times (`running_clock.rs`), in microseconds; `time_log.rs` writes these three.
 //!

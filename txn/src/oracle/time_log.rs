@@ -4,7 +4,7 @@
 //! `service.rs` lists the keys.
 
 use super::marks::{self, MarksRequest, TimeMarks};
-use super::running_clock::{ClockStep, RunningClock, StoredTimes};
+use super::running_clock::{ClockStep, RunningClock, StepKind, StoredTimes};
 use super::service::{OracleService, ServedTerm, delete, put};
 use super::time_samples::{self, TimeSample, micros};
 use super::timeline::Timeline;
@@ -20,6 +20,8 @@ use std::time::Duration;
 const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
 const STEP_PREFIX: [u8; 2] = [ORACLE_PREFIX, b's'];
 const OPEN_BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
+/// Follows the offset in the value of a step that is a jump.
+const JUMP_TAG: u8 = 1;
 
 /// Maximum number of old samples deleted at once.
 const MAX_SAMPLES_PRUNED_AT_ONCE: usize = 1000;
@@ -56,9 +58,8 @@ impl OracleService {
 
     fn read_stored_times(&self) -> Option<StoredTimes> {
         let engine = &self.shared.engine;
-        let step =
-            |pair| self.time_and_number_of(pair).map(|(start, it)| ClockStep { start, offset: it.cast_signed() });
-        let steps = engine.scan(Keyspace::Data, &Span::prefix(&STEP_PREFIX)).map(step).collect::<Option<_>>()?;
+        let steps = engine.scan(Keyspace::Data, &Span::prefix(&STEP_PREFIX));
+        let steps = steps.map(|pair| self.step_of(pair)).collect::<Option<_>>()?;
         let marks = match engine.scan_reverse(Keyspace::Data, &Span::prefix(&SAMPLE_PREFIX)).next() {
             Some(last) => Some((self.oldest_mark_time()?, self.sample_of(last)?.0)),
             None => None,
@@ -298,13 +299,24 @@ impl OracleService {
     }
 
     fn sample_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<TimeSample> {
-        self.time_and_number_of(pair).map(|(time, newest)| (time, TxnId(newest)))
+        let (time, value) = self.time_and_value_of(pair)?;
+        Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
     }
 
-    fn time_and_number_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<(u64, u64)> {
+    fn step_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<ClockStep> {
+        let (start, value) = self.time_and_value_of(pair)?;
+        let (offset, tag) = value.split_first_chunk::<8>()?;
+        let kind = match tag {
+            [] => StepKind::Takeover,
+            [JUMP_TAG] => StepKind::Jump,
+            _ => return None,
+        };
+        Some(ClockStep { start, offset: i64::from_be_bytes(*offset), kind })
+    }
+
+    fn time_and_value_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<(u64, Bytes)> {
         let (key, value) = pair.map_err(|error| self.report_read_failure(error)).ok()?;
-        let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
-        Some((time, value.as_ref().try_into().ok().map(u64::from_be_bytes)?))
+        Some((u64::from_be_bytes(*key.last_chunk::<8>()?), value))
     }
 }
 
@@ -317,5 +329,7 @@ fn step_key(start: u64) -> Vec<u8> {
 }
 
 fn put_step(step: &ClockStep) -> Op {
-    put(&step_key(step.start), step.offset.cast_unsigned())
+    let mut value = step.offset.to_be_bytes().to_vec();
+    value.extend((step.kind == StepKind::Jump).then_some(JUMP_TAG));
+    Op::Put { keyspace: Keyspace::Data, key: step_key(step.start), value }
 }
