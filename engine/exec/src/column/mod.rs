@@ -4,7 +4,8 @@
 //!   data        vector.rs (one column), texts.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns)
 //!   kernels     kernel/ (expressions over a batch), operations.rs (those that need the session),
 //!               compiled_expr.rs (one of these, or else the row evaluator)
-//!   state       groups.rs (keys to numbers), partial.rs (counts, sums, extremes), sorter.rs (order), key_filter.rs
+//!   state       groups/ (keys to numbers), partial.rs (counts, sums, extremes), row_groups.rs (their loops),
+//!               sorter.rs (order), key_filter.rs
 //!   operators   ../operator/column/
 //! ```
 //! Data, kernels and state are synchronous and know no session, so leaseholders run them too (`pushdown`).
@@ -20,6 +21,7 @@ mod kernel;
 mod key_filter;
 mod operations;
 mod partial;
+mod row_groups;
 mod sorter;
 mod stored;
 mod texts;
@@ -31,6 +33,7 @@ pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelDecoder, type_of};
 pub use key_filter::KeyFilter;
 pub use partial::PartialAggregates;
+pub use row_groups::RowGroups;
 pub use sorter::{ColumnSorter, MAX_TOP_N_LIMIT, SortDirection};
 pub use stored::{KeyValueBatch, StoredColumn};
 pub use texts::TextColumn;

@@ -2,11 +2,13 @@
 //!
 //! A piece of a scan sends each as a count and a value, which the gateway adds to its own with the count as a weight.
 
+use super::row_groups::RowGroups;
 use super::vector::{ColumnVector, WordColumn, WordKind};
 use quorate_function::aggregate::update_min_max;
 use quorate_planner::plan::fragment::PartialAggregateKind;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Numeric, Value};
+use std::ops::Range;
 
 /// One aggregate call over all groups.
 pub struct PartialAggregates {
@@ -41,18 +43,44 @@ impl PartialAggregates {
         }
     }
 
-    /// Adds one value to each of `groups`; without `values`, counts one row each.
-    pub fn add(&mut self, groups: &[u32], values: Option<&ColumnVector>) -> Result<()> {
+    /// Adds the value of each row to its group; without `values`, counts the rows.
+    pub fn add(&mut self, groups: &RowGroups<'_>, values: Option<&ColumnVector>) -> Result<()> {
+        let numbers = groups.numbers();
         match values {
-            Some(values) if self.fold != PartialAggregateKind::Count => return self.fold_values(groups, values, None),
+            Some(ColumnVector::Words(words)) if self.try_add_reduced(groups, words)? => {}
+            Some(values) if self.fold != PartialAggregateKind::Count => self.fold_values(numbers, values, None)?,
             Some(values) if values.may_have_nulls() => {
-                for (row, group) in groups.iter().enumerate() {
+                for (row, group) in numbers.iter().enumerate() {
                     self.counts[*group as usize] += i64::from(!values.is_null(row));
                 }
             }
-            _ => groups.iter().for_each(|group| self.counts[*group as usize] += 1),
+            _ => match groups.sizes() {
+                Some(sizes) => self.counts.iter_mut().zip(sizes).for_each(|(count, size)| *count += size),
+                None => numbers.iter().for_each(|group| self.counts[*group as usize] += 1),
+            },
         }
         Ok(())
+    }
+
+    /// Reduces the words of few groups to one for each, and adds those. `false` if that is not possible.
+    fn try_add_reduced(&mut self, groups: &RowGroups<'_>, words: &WordColumn) -> Result<bool> {
+        let reduced = match self.fold {
+            PartialAggregateKind::Count => None,
+            PartialAggregateKind::Sum => words.kind.scale().and_then(|_| groups.sums(words)),
+            fold => groups.extremes(words, fold == PartialAggregateKind::Min),
+        };
+        let Some((reduced, sizes)) = reduced.and_then(|reduced| Some((reduced, groups.sizes()?))) else {
+            return Ok(false);
+        };
+        // A sum of integers may exceed their width.
+        let kind = match words.kind.scale() {
+            Some(scale) if self.fold == PartialAggregateKind::Sum => WordKind::Decimal(scale),
+            _ => words.kind,
+        };
+        let present: Vec<u32> = (0..).zip(sizes).filter(|(_, size)| **size > 0).map(|(group, _)| group).collect();
+        let of_present = |words: &[i64]| Vec::from_iter(present.iter().map(|group| words[*group as usize]));
+        let values = ColumnVector::Words(WordColumn::new(kind, of_present(&reduced)));
+        self.fold_values(&present, &values, Some(&of_present(sizes))).map(|()| true)
     }
 
     /// Merges the [`PartialAggregates::columns`] of later rows.
@@ -74,10 +102,11 @@ impl PartialAggregates {
             && let Some(scale) = words.kind.scale()
             && *self.scale.get_or_insert(scale) == scale
         {
+            let (totals, counts) = (&mut self.totals[..], &mut self.counts[..]);
             for (row, (group, word)) in groups.iter().zip(&words.words).enumerate() {
                 if !words.nulls.contains(row) {
-                    self.totals[*group as usize] += i128::from(*word);
-                    self.counts[*group as usize] = self.counts[*group as usize].wrapping_add(weight(row));
+                    totals[*group as usize] += i128::from(*word);
+                    counts[*group as usize] = counts[*group as usize].wrapping_add(weight(row));
                 }
             }
             return Ok(());
@@ -115,10 +144,31 @@ impl PartialAggregates {
         }
     }
 
+    pub fn counts(&self, groups: Range<usize>) -> ColumnVector {
+        ColumnVector::Words(WordColumn::new(WordKind::Int8, self.counts[groups].to_vec()))
+    }
+
+    /// The [`PartialAggregates::value`] of each of `groups`.
+    pub fn values(&self, groups: Range<usize>) -> Result<ColumnVector> {
+        match self.sums_as_words(groups.clone()) {
+            Some(sums) => Ok(ColumnVector::Words(sums)),
+            None if self.fold == PartialAggregateKind::Count => Ok(ColumnVector::nulls(groups.len())),
+            None => groups.map(|group| self.value(group)).collect(),
+        }
+    }
+
+    /// The sums of `groups` as numerics, if each has one, and all are words of one scale.
+    pub fn sums_as_words(&self, groups: Range<usize>) -> Option<WordColumn> {
+        let scale = self.scale.filter(|_| self.others.is_empty() && !self.counts[groups.clone()].contains(&0))?;
+        let totals = &self.totals[groups];
+        let fit = totals.iter().all(|total| i64::try_from(*total).is_ok());
+        fit.then(|| WordColumn::new(WordKind::Decimal(scale), totals.iter().map(|total| *total as i64).collect()))
+    }
+
     /// The count and the value of every group.
-    pub fn columns(self) -> Result<[ColumnVector; 2]> {
-        let values = (0..self.counts.len()).map(|group| self.value(group)).collect::<Result<ColumnVector>>()?;
-        Ok([ColumnVector::Words(WordColumn::new(WordKind::Int8, self.counts)), values])
+    pub fn columns(&self) -> Result<[ColumnVector; 2]> {
+        let all = 0..self.counts.len();
+        Ok([self.counts(all.clone()), self.values(all)?])
     }
 
     /// Bytes in memory.

@@ -1,4 +1,5 @@
 //! `ColumnSorter`: rows in columns and their order. Only row numbers are sorted, each with two words that abbreviate its keys.
+//! If the ranges of the keys are small, one word holds all of them and the row number.
 //!
 //! With a small limit it keeps only rows that may come out. Rows with equal keys stay in the order in which they came.
 
@@ -103,40 +104,39 @@ impl ColumnSorter {
 
     /// The numbers of the rows within the limit, in order. Yields to other tasks regularly.
     pub async fn sorted(&self) -> Result<Vec<u32>> {
-        let mut entries = self.entries();
-        for run in entries.chunks_mut(SORT_ROWS_PER_YIELD) {
-            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-            run.sort_unstable_by(|one, other| self.compare_entries(one, other));
-            interrupt::spend_and_yield(run.len()).await?;
-        }
-        let mut run = SORT_ROWS_PER_YIELD;
-        while run < entries.len() {
-            let mut merged = Vec::with_capacity(entries.len());
-            for pair in entries.chunks(2 * run) {
-                let (mut left, mut right) = pair.split_at(run.min(pair.len()));
-                while !left.is_empty() && !right.is_empty() {
-                    self.merge_slice_of_rows(&mut left, &mut right, &mut merged);
-                    interrupt::spend_and_yield(MERGE_ROWS_PER_YIELD).await?;
-                }
-                merged.extend_from_slice(left);
-                merged.extend_from_slice(right);
-            }
-            (entries, run) = (merged, 2 * run);
-        }
-        Ok(self.rows_within_limit(entries))
+        let Some((entries, row_mask)) = self.packed_entries() else {
+            let entries = sort_and_yield(self.entries(), |one, other| self.compare_entries(one, other)).await?;
+            return Ok(self.rows_within_limit(entries));
+        };
+        let entries = sort_and_yield(entries, |one, other| one.cmp(other)).await?;
+        Ok(entries.iter().take(self.limit.unwrap_or(usize::MAX)).map(|entry| (entry & row_mask) as u32).collect())
     }
 
-    fn merge_slice_of_rows<'e>(
-        &self,
-        left: &mut &'e [SortEntry],
-        right: &mut &'e [SortEntry],
-        merged: &mut Vec<SortEntry>,
-    ) {
-        for _ in 0..MERGE_ROWS_PER_YIELD {
-            let (Some(one), Some(other)) = (left.first(), right.first()) else { return };
-            let from = if self.compare_entries(one, other).is_lt() { &mut *left } else { &mut *right };
-            merged.extend(from.split_off_first().copied());
+    /// For each row a word that orders as the row does, and the mask of the row's number in it. `None` if the keys do not fit.
+    fn packed_entries(&self) -> Option<(Vec<u64>, u64)> {
+        let mut entries: Vec<u64> = (0..self.rows.count as u64).collect();
+        let row_bits = u64::BITS - entries.last()?.leading_zeros();
+        let mut used_bits = row_bits;
+        // The last key gets the lowest bits.
+        for (column, direction) in self.keys.iter().rev() {
+            let ColumnVector::Words(key) = self.rows.columns.get(*column)? else { return None };
+            let range = |(least, greatest): (i64, i64), word: &i64| (least.min(*word), greatest.max(*word));
+            let (least, greatest) = key.words.iter().fold((i64::MAX, i64::MIN), range);
+            // NULL gets the code before or after those of the values.
+            let last_code = greatest.abs_diff(least).checked_add(u64::from(!key.nulls.is_empty()))?;
+            let (shift, bits) = (used_bits, u64::BITS - last_code.leading_zeros());
+            used_bits += bits;
+            if used_bits >= u64::BITS || key.kind == WordKind::Float8 {
+                return None;
+            }
+            let first_code = u64::from(!key.nulls.is_empty() && direction.nulls_first);
+            let null_code = if direction.nulls_first { 0 } else { last_code };
+            let first = if direction.descending { greatest } else { least };
+            for (row, (entry, word)) in entries.iter_mut().zip(&key.words).enumerate() {
+                *entry |= if key.nulls.contains(row) { null_code } else { first_code + word.abs_diff(first) } << shift;
+            }
         }
+        Some((entries, (1 << row_bits) - 1))
     }
 
     fn rows_within_limit(&self, entries: Vec<SortEntry>) -> Vec<u32> {
@@ -178,6 +178,49 @@ impl ColumnSorter {
         }
         Ordering::Equal
     }
+}
+
+/// Sorts runs and merges them, and yields to other tasks in between. No two entries are equal.
+async fn sort_and_yield<E: Copy>(mut entries: Vec<E>, compare: impl Fn(&E, &E) -> Ordering) -> Result<Vec<E>> {
+    for run in entries.chunks_mut(SORT_ROWS_PER_YIELD) {
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+        run.sort_unstable_by(&compare);
+        interrupt::spend_and_yield(run.len()).await?;
+    }
+    let mut run = SORT_ROWS_PER_YIELD;
+    while run < entries.len() {
+        let mut merged = Vec::with_capacity(entries.len());
+        for pair in entries.chunks(2 * run) {
+            let (mut left, mut right) = pair.split_at(run.min(pair.len()));
+            while !left.is_empty() && !right.is_empty() {
+                (left, right) = merge_first_entries(left, right, &mut merged, &compare);
+                interrupt::spend_and_yield(MERGE_ROWS_PER_YIELD).await?;
+            }
+            merged.extend_from_slice(left);
+            merged.extend_from_slice(right);
+        }
+        (entries, run) = (merged, 2 * run);
+    }
+    Ok(entries)
+}
+
+/// Merges the beginnings of two runs, and returns their rests.
+fn merge_first_entries<'e, E: Copy>(
+    left: &'e [E],
+    right: &'e [E],
+    merged: &mut Vec<E>,
+    compare: impl Fn(&E, &E) -> Ordering,
+) -> (&'e [E], &'e [E]) {
+    let (mut from_left, mut from_right) = (0, 0);
+    while from_left + from_right < MERGE_ROWS_PER_YIELD
+        && let (Some(one), Some(other)) = (left.get(from_left), right.get(from_right))
+    {
+        let is_left = compare(one, other).is_lt();
+        merged.push(*std::hint::select_unpredictable(is_left, one, other));
+        from_left += usize::from(is_left);
+        from_right += usize::from(!is_left);
+    }
+    (&left[from_left..], &right[from_right..])
 }
 
 /// A word that is less for a row that comes earlier, or equal.

@@ -79,6 +79,11 @@ impl TextColumn {
         self.bounds.len() - 1
     }
 
+    /// The bytes of all strings, and where each begins and the last one ends.
+    pub fn buffer(&self) -> (&[u8], &[usize]) {
+        (self.text.as_bytes(), &self.bounds)
+    }
+
     /// The bytes that are compared.
     #[inline]
     pub fn bytes(&self, row: usize) -> &[u8] {

@@ -2,11 +2,14 @@
 //! locks or has effects does, so point statements never meet a column.
 
 use crate::program::{ProgramNode, ProgramOp};
-use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr, JoinKind, Scan};
+use quorate_planner::plan::window::{FrameBound, WindowCall, WindowFunction};
+use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr, JoinKind, Scan, Window};
 use std::sync::Arc;
 
 /// Estimated rows from which it pays to turn the rows of another operator into columns.
 const MIN_ROWS_FOR_COLUMNAR: f64 = 10_000.0;
+/// Memory is checked once for each batch, in which every row can start a group in every set.
+const MAX_COLUMNAR_GROUPING_SETS: usize = 32;
 
 /// The facts about a node and all below it that decide how it runs.
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,6 +33,7 @@ impl ColumnarSuitability {
                 ProgramOp::Scan(scan, layout) => {
                     scan.suits_columnar_read(rows) && (layout.is_primary || layout.covering.is_some())
                 }
+                ProgramOp::CteScan(_) => rows >= MIN_ROWS_FOR_COLUMNAR,
                 ProgramOp::Filter(_)
                 | ProgramOp::Gate(_)
                 | ProgramOp::Project(_)
@@ -40,9 +44,14 @@ impl ColumnarSuitability {
                     takes_many && !reuse && COLUMNAR_JOIN_KINDS.contains(kind)
                 }
                 ProgramOp::Aggregate { groups: _, aggregates, sets, presorted } => {
-                    takes_many && sets.is_empty() && presorted.is_empty() && aggregates.iter().all(is_unordered)
+                    takes_many
+                        && sets.len() <= MAX_COLUMNAR_GROUPING_SETS
+                        && presorted.is_empty()
+                        && aggregates.iter().all(is_unordered)
                 }
                 ProgramOp::Sort { keys: _, presorted, limit: _ } => takes_many && *presorted == 0,
+                // A window that emits early expects that only its first rows are read.
+                ProgramOp::Window { window, emits_early } => takes_columns && !emits_early && has_only_ranks(window),
                 _ => false,
             };
         ColumnarSuitability { is_repeatable, runs_in_columns, rows }
@@ -61,7 +70,19 @@ const COLUMNAR_JOIN_KINDS: [JoinKind; 6] =
     [JoinKind::Inner, JoinKind::Left, JoinKind::Right, JoinKind::Full, JoinKind::Semi, JoinKind::Anti];
 
 fn is_unordered(call: &AggregateCall) -> bool {
-    call.order_by.is_empty() && !matches!(call.function, AggregateFunction::Grouping | AggregateFunction::Defined)
+    call.order_by.is_empty() && call.function != AggregateFunction::Defined
+}
+
+fn has_only_ranks(window: &Window) -> bool {
+    use WindowFunction::{DenseRank, Rank, RowNumber};
+    // The offset of a frame is checked even if no call reads the frame.
+    let is_rank = |call: &WindowCall| {
+        let has_offset = |bound: &FrameBound| matches!(bound, FrameBound::Preceding(_) | FrameBound::Following(_));
+        matches!(call.function, RowNumber | Rank | DenseRank)
+            && !has_offset(&call.frame.start)
+            && !has_offset(&call.frame.end)
+    };
+    window.calls.iter().all(is_rank)
 }
 
 /// System tables count as effects too: their row operators ask for just the rows that a join needs.
@@ -82,6 +103,11 @@ fn has_no_effects(step: &ProgramOp) -> bool {
             are_pure(groups) && aggregates.iter().all(|call| are_pure(call.args.iter().chain(&call.filter)))
         }
         ProgramOp::Sort { keys, .. } | ProgramOp::MergeAppend(keys) => are_pure(keys.iter().map(|key| &key.expr)),
+        ProgramOp::Window { window, .. } => {
+            let is_defined =
+                |call: &WindowCall| matches!(&call.function, WindowFunction::Aggregate(it) if it.transition.is_some());
+            !window.calls.iter().any(is_defined) && are_pure(window.exprs())
+        }
         ProgramOp::Distinct(on) => are_pure(on.iter().flatten()),
         ProgramOp::Limit(..)
         | ProgramOp::Append(_)

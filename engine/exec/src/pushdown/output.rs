@@ -4,7 +4,7 @@ use super::columns::{self, put_batch};
 use super::wire::{encode_values, put_item};
 use crate::column::{
     ColumnBatch, ColumnSorter, ColumnSource, ColumnVector, GroupTable, Kernel, KernelDecoder, MAX_TOP_N_LIMIT,
-    PartialAggregates, SelectedRows, SortDirection, all_rows,
+    PartialAggregates, RowGroups, SelectedRows, SortDirection, all_rows,
 };
 use quorate_function::extension::vector::QueryVector;
 use quorate_planner::plan::fragment::{FragmentCode, PartialAggregateCall, PartialAggregateKind};
@@ -239,18 +239,19 @@ impl PartialGroups {
         let keys: Vec<Cow<'_, ColumnVector>> =
             self.keys.iter().map(|key| key.values(&batch, &all)).collect::<Option<_>>()?;
         let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(), all.len());
+        let groups = RowGroups::new(groups, self.table.count());
         for (call, partials) in &mut self.calls {
-            let (mut rows, mut groups) = (Cow::Borrowed(&all[..]), Cow::Borrowed(&groups[..]));
+            let (mut rows, mut filtered) = (Cow::Borrowed(&all[..]), None);
             if let Some(filter) = &call.filter {
                 rows = Cow::Owned(filter.select(&batch, &all)?);
-                groups = rows.iter().map(|row| groups[*row as usize]).collect();
+                filtered = Some(groups.select(&rows));
             }
             let values = match &call.argument {
                 Some(argument) => Some(argument.values(&batch, &rows)?),
                 None => None,
             };
             partials.resize(self.table.count());
-            partials.add(&groups, values.as_deref()).ok()?;
+            partials.add(filtered.as_ref().unwrap_or(&groups), values.as_deref()).ok()?;
         }
         Some(())
     }

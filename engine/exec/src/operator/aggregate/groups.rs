@@ -60,7 +60,7 @@ impl GroupState {
 }
 
 /// `grouping(a, b)`: a bit for each argument, the last one lowest; set if the row is not grouped by it.
-fn grouping_bitmask(call: &AggregateCall, set: Option<&Vec<usize>>) -> Value {
+pub fn grouping_bitmask(call: &AggregateCall, set: Option<&Vec<usize>>) -> Value {
     let places = call.args.iter().filter_map(Expr::as_literal).filter_map(Value::as_i64);
     let is_missing =
         |place: i64| set.is_some_and(|set| !usize::try_from(place).is_ok_and(|place| set.contains(&place)));

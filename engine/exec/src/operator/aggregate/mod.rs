@@ -10,6 +10,8 @@
 pub(super) mod accumulator;
 mod groups;
 
+pub(super) use groups::grouping_bitmask;
+
 use super::presorted::PresortedInput;
 use super::scan::ScanOperator;
 use super::scan::pushdown::ScanOutput;

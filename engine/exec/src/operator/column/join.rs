@@ -37,6 +37,8 @@ pub(super) struct ColumnarHashJoin {
     filter: Option<CompiledExpr>,
     /// The slots of a pair that the filter reads.
     filter_reads: Vec<bool>,
+    /// The right columns that are read after their row is hashed.
+    right_kept: Vec<bool>,
     hashed: ColumnarBuildSide,
     probe: ProbeBatch,
     /// Once the left side has ended: the unmatched right rows that are still to be returned.
@@ -104,6 +106,7 @@ impl ColumnarHashJoin {
         let mut left = filter_reads.clone();
         left.iter_mut().zip(needed).for_each(|(is_read, is_needed)| *is_read |= *is_needed);
         let mut right = left.split_off(plan.left_width);
+        let right_kept = right.clone();
         plan.left_keys.iter().for_each(|key| mark_slots(key, &mut left));
         plan.right_keys.iter().for_each(|key| mark_slots(key, &mut right));
         let (rows, table) = (ColumnBatch::empty(right.len()), GroupTable::new(plan.right_keys.len()));
@@ -114,6 +117,7 @@ impl ColumnarHashJoin {
             left_keys: Vec::new(),
             filter: None,
             filter_reads,
+            right_kept,
             hashed: ColumnarBuildSide { rows, table, first: Vec::new(), following: Vec::new(), matched: Vec::new() },
             probe: ProbeBatch::default(),
             lonely: None,
@@ -143,11 +147,14 @@ impl ColumnarHashJoin {
             self.read_ahead(&plan, &mut memory, context).await?;
         }
         let (hashed, mut bytes) = (&mut self.hashed, memory.bytes());
-        while let Some(batch) = self.right.next_batch(context).await? {
+        while let Some(mut batch) = self.right.next_batch(context).await? {
             let rows = all_rows(batch.count);
             let keys = evaluate_all(&formulas, plan.right_keys, &batch, &rows, context).await?;
-            let keys: Vec<&ColumnVector> = keys.iter().map(AsRef::as_ref).collect();
-            hashed.following.extend(hashed.table.insert(&keys, batch.count));
+            hashed.following.extend(hashed.table.insert(&Vec::from_iter(keys.iter().map(AsRef::as_ref)), batch.count));
+            drop(keys);
+            for (column, _) in batch.columns.iter_mut().zip(&self.right_kept).filter(|(_, is_kept)| !**is_kept) {
+                *column = ColumnVector::nulls(rows.len());
+            }
             hashed.rows.extend_from(&batch, &rows);
             bytes += batch.size() + BUILD_ROW_OVERHEAD * batch.count;
             if !try_charge_rows(&mut memory, bytes + hashed.table.size(), hashed.rows.count) {
@@ -182,6 +189,10 @@ impl ColumnarHashJoin {
             } else if matches!(plan.kind, JoinKind::Semi | JoinKind::Anti) {
                 let rows = self.semi_or_anti_join_rows(&plan, context).await?;
                 if let Some(batch) = std::mem::take(&mut self.probe).rows.select(needed, &rows) {
+                    return Ok(Some(batch));
+                }
+            } else if self.hashed.has_unique_keys() && plan.filter.is_none() && !plan.emits_unmatched_right() {
+                if let Some(batch) = self.join_with_unique_keys(&plan, needed) {
                     return Ok(Some(batch));
                 }
             } else {
@@ -233,12 +244,27 @@ impl ColumnarHashJoin {
         let keys = evaluate_all(&self.left_keys, plan.left_keys, &rows, &all_rows(rows.count), context).await?;
         let mut candidates =
             self.hashed.table.find(&keys.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(), rows.count);
-        for candidate in &mut candidates {
-            *candidate = self.hashed.first.get(*candidate as usize).copied().unwrap_or(NO_ROW);
+        if !self.hashed.has_unique_keys() {
+            for candidate in &mut candidates {
+                *candidate = self.hashed.first.get(*candidate as usize).copied().unwrap_or(NO_ROW);
+            }
         }
         drop(keys);
         self.probe = ProbeBatch { rows, candidates, at: 0, has_partner: false };
         Ok(())
+    }
+
+    /// Joins the whole left batch, whose rows have one partner at most. If all come out, their columns are not copied.
+    fn join_with_unique_keys(&mut self, plan: &HashJoinSpec<'_>, needed: &[bool]) -> Option<ColumnBatch> {
+        let ProbeBatch { rows: mut pairs, candidates: mut rights, .. } = std::mem::take(&mut self.probe);
+        let (of_left, of_right) = needed.split_at(plan.left_width);
+        if !plan.emits_unmatched_left() && rights.contains(&NO_ROW) {
+            let lefts = rows_with_candidate(&rights, true);
+            rights = lefts.iter().map(|left| rights[*left as usize]).collect();
+            pairs = pairs.select(of_left, &lefts)?;
+        }
+        pairs.columns.extend(self.hashed.rows.gather(of_right, &rights).columns);
+        Some(pairs)
     }
 
     /// Tries about `most` pairs, and returns those that pass.
@@ -273,6 +299,9 @@ impl ColumnarHashJoin {
     /// The rows of the left batch that a semi or anti join gives. Each round tries one more candidate of the rows that have no
     /// partner yet.
     async fn semi_or_anti_join_rows(&mut self, plan: &HashJoinSpec<'_>, context: &mut Context<'_>) -> Result<Vec<u32>> {
+        if plan.filter.is_none() {
+            return Ok(rows_with_candidate(&self.probe.candidates, plan.kind == JoinKind::Semi));
+        }
         let (mut has_partner, mut lefts) = (vec![false; self.probe.rows.count], all_rows(self.probe.rows.count));
         loop {
             lefts.retain(|left| !has_partner[*left as usize] && self.probe.candidates[*left as usize] != NO_ROW);
@@ -317,6 +346,18 @@ impl ColumnarHashJoin {
     }
 }
 
+/// The rows that have a candidate, or those that have none.
+fn rows_with_candidate(candidates: &[u32], has_one: bool) -> Vec<u32> {
+    let (mut rows, mut kept) = (vec![0; candidates.len()], 0);
+    // Every row is written, so that no branch depends on the data.
+    for (row, candidate) in (0..).zip(candidates) {
+        rows[kept] = row;
+        kept += usize::from((*candidate != NO_ROW) == has_one);
+    }
+    rows.truncate(kept);
+    rows
+}
+
 /// Lets `side` leave out rows whose `keys` are not among the `values` of the other side.
 fn push_key_filters(side: &mut ColumnOperator, keys: &[Expr], values: &[ColumnVector]) {
     for (key, values) in keys.iter().zip(values) {
@@ -329,6 +370,11 @@ fn push_key_filters(side: &mut ColumnOperator, keys: &[Expr], values: &[ColumnVe
 }
 
 impl ColumnarBuildSide {
+    /// Whether no two rows share a key. The number of a key is then that of its row.
+    fn has_unique_keys(&self) -> bool {
+        self.table.count() == self.rows.count
+    }
+
     /// Makes the chains, while `following` holds the number of each row's key.
     fn build_chains(&mut self) {
         self.first = vec![NO_ROW; self.table.count()];

@@ -5,8 +5,9 @@
 //!   rowwise.rs       filter and projection
 //!   append.rs        UNION ALL, and the partitions of a table with their gates
 //!   join.rs          hash join; its keys filter the scan of the other side
-//!   aggregate.rs     GROUP BY and DISTINCT
+//!   aggregate/       GROUP BY, grouping sets and DISTINCT
 //!   sort.rs          ORDER BY and top N
+//!   ranks.rs         windows that only number and rank their rows
 //! ```
 //! An operator is told which of its columns are needed, and leaves the others NULL. Joins, aggregations and sorts first
 //! read an input to its end. If that does not fit into memory, they have returned no row yet: they free everything, and
@@ -15,6 +16,7 @@
 mod aggregate;
 mod append;
 mod join;
+mod ranks;
 mod rowwise;
 mod scan;
 mod sort;
@@ -23,12 +25,12 @@ use crate::Row;
 use crate::column::{ColumnBatch, KeyFilter};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::operator::Operator;
+use crate::operator::{Operator, spool};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::pushdown::ColumnDemand;
 use futures::future::BoxFuture;
 use quorate_net::runtime::box_in_place;
-use quorate_planner::plan::Expr;
+use quorate_planner::plan::{CteId, Expr};
 use quorate_storage::Feature;
 use quorate_types::error::Result;
 use quorate_types::{interrupt, stack};
@@ -40,7 +42,7 @@ use std::task::Poll;
 const MAX_BUFFERED_ROWS: usize = 1 << 30;
 
 /// A non-empty batch of an operator's output.
-enum Chunk {
+pub(super) enum Chunk {
     Rows(Vec<Row>),
     Columns(ColumnBatch),
     /// Groups that leaseholders have made for [`ColumnDemand::Groups`]: the keys, then count and value of each aggregate.
@@ -48,10 +50,17 @@ enum Chunk {
 }
 
 impl Chunk {
-    fn count(&self) -> usize {
+    pub(super) fn count(&self) -> usize {
         match self {
             Chunk::Rows(rows) => rows.len(),
             Chunk::Columns(batch) | Chunk::Groups(batch) => batch.count,
+        }
+    }
+
+    pub(super) fn into_rows(self) -> Vec<Row> {
+        match self {
+            Chunk::Rows(rows) => rows,
+            Chunk::Columns(batch) | Chunk::Groups(batch) => batch.to_rows(),
         }
     }
 }
@@ -74,6 +83,9 @@ enum ColumnOperatorState {
     Join(Box<join::ColumnarHashJoin>),
     Aggregate(Box<aggregate::ColumnarAggregate>),
     Sort(Box<sort::ColumnarSort>),
+    Ranks(Box<ranks::ColumnarRanks>),
+    /// A WITH query, and the number of its rows that have come out.
+    Spool(CteId, usize),
     Rows(Operator),
     /// The operator has returned its last rows, and holds no memory.
     Done,
@@ -97,6 +109,7 @@ impl ColumnOperator {
         let state = stack::with_enough_stack(|| match &tree.step {
             _ if !tree.suitability.runs_in_columns() => ColumnOperatorState::Rows(Operator::new_row_operator(tree)),
             ProgramOp::Scan(..) => ColumnOperatorState::Scan(Box::new(scan::ColumnScan::new(tree))),
+            ProgramOp::CteScan(cte) => ColumnOperatorState::Spool(*cte, 0),
             ProgramOp::Filter(_) | ProgramOp::Project(_) => {
                 ColumnOperatorState::Rowwise(Box::new(rowwise::ColumnarProjection::new(tree, &needed)))
             }
@@ -105,6 +118,9 @@ impl ColumnOperator {
                 ColumnOperatorState::Join(Box::new(join::ColumnarHashJoin::new(tree, &needed)))
             }
             ProgramOp::Sort { .. } => ColumnOperatorState::Sort(Box::new(sort::ColumnarSort::new(tree, &needed))),
+            ProgramOp::Window { window, .. } => {
+                ColumnOperatorState::Ranks(Box::new(ranks::ColumnarRanks::new(tree, window, &needed)))
+            }
             ProgramOp::Aggregate { .. } | ProgramOp::Distinct(_) => {
                 ColumnOperatorState::Aggregate(Box::new(aggregate::ColumnarAggregate::new(tree)))
             }
@@ -122,23 +138,21 @@ impl ColumnOperator {
             ColumnOperatorState::Append(append) => append.expected = Some(rows),
             ColumnOperatorState::Join(join) => join.left.set_limit_hint(rows),
             ColumnOperatorState::Rows(operator) => operator.set_limit_hint(rows),
-            // The row operator returns each distinct row as soon as it sees it.
-            ColumnOperatorState::Aggregate(_) if matches!(self.tree.step, ProgramOp::Distinct(_)) => {
+            // The row operators return each distinct row as soon as they see it, and read little ahead of a window.
+            _ if matches!(self.tree.step, ProgramOp::Distinct(_) | ProgramOp::Window { .. }) => {
                 let mut operator = Operator::new_row_operator(&self.tree);
                 operator.set_limit_hint(rows);
                 self.state = ColumnOperatorState::Rows(operator);
                 self.is_prepared = true;
             }
-            ColumnOperatorState::Aggregate(_) | ColumnOperatorState::Sort(_) | ColumnOperatorState::Done => {}
+            ColumnOperatorState::Aggregate(_) | ColumnOperatorState::Sort(_) | ColumnOperatorState::Ranks(_) => {}
+            ColumnOperatorState::Spool(..) | ColumnOperatorState::Done => {}
         });
     }
 
     /// The next rows; `None` at the end.
     pub async fn next_rows(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        Ok(self.advance(ColumnDemand::Rows, context).await?.map(|chunk| match chunk {
-            Chunk::Rows(rows) => rows,
-            Chunk::Columns(batch) | Chunk::Groups(batch) => batch.to_rows(),
-        }))
+        Ok(self.advance(ColumnDemand::Rows, context).await?.map(Chunk::into_rows))
     }
 
     /// The next chunk for another column operator, which passes the same `demand` each time. The demand is meant for a
@@ -171,7 +185,7 @@ impl ColumnOperator {
     }
 
     /// The next rows as columns.
-    async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<ColumnBatch>> {
+    pub(super) async fn next_batch(&mut self, context: &mut Context<'_>) -> Result<Option<ColumnBatch>> {
         let chunk = self.next(ColumnDemand::Rows, context).await?;
         Ok(chunk.map(|chunk| self.batch_of(chunk)))
     }
@@ -199,6 +213,12 @@ impl ColumnOperator {
             }
             ColumnOperatorState::Aggregate(aggregate) => aggregate.next(tree, needed, context)?.map(Chunk::Columns),
             ColumnOperatorState::Sort(sort) => sort.next(needed, context).map(Chunk::Columns),
+            ColumnOperatorState::Ranks(ranks) => box_in_place(|| ranks.next(tree, context)).await?.map(Chunk::Columns),
+            ColumnOperatorState::Spool(cte, place) => {
+                let chunk = box_in_place(|| spool::read_chunk(*cte, *place, Some(needed), context)).await?;
+                *place += chunk.as_ref().map_or(0, Chunk::count);
+                chunk
+            }
             ColumnOperatorState::Rows(operator) => return Ok(operator.pull(context).await?.map(Chunk::Rows)),
             ColumnOperatorState::Done => None,
         };
@@ -252,7 +272,10 @@ impl ColumnOperator {
                 (&mut rowwise.input, exprs.get(slot).and_then(key_slot))
             }
             (ColumnOperatorState::Rowwise(rowwise), _) => (&mut rowwise.input, Some(slot)),
-            (ColumnOperatorState::Aggregate(aggregate), ProgramOp::Aggregate { groups, .. }) => {
+            // The totals of grouping sets need the rows of all keys.
+            (ColumnOperatorState::Aggregate(aggregate), ProgramOp::Aggregate { groups, sets, .. })
+                if sets.is_empty() =>
+            {
                 (&mut aggregate.input, groups.get(slot).and_then(key_slot))
             }
             (ColumnOperatorState::Join(join), _) => match join.side_of(tree, slot) {
@@ -277,12 +300,12 @@ fn key_slot(expr: &Expr) -> Option<usize> {
 }
 
 /// The setting `column_batch_rows`.
-fn batch_rows(context: &Context<'_>) -> usize {
+pub(super) fn batch_rows(context: &Context<'_>) -> usize {
     context.env.settings.derived().column_batch_rows
 }
 
 /// Raises a charge to `bytes` of vectors, which grow by doubling, for `rows` rows. `false` if they may not be kept.
-fn try_charge_rows(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
+pub(super) fn try_charge_rows(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
     rows <= MAX_BUFFERED_ROWS
         && memory.grow((bytes + bytes / 4).saturating_sub(memory.bytes())).is_ok()
         && !memory.must_spill()
