@@ -8,6 +8,7 @@ mod drain;
 mod forming;
 mod grey;
 mod old_transactions;
+mod own_writes;
 mod placement;
 mod planted;
 mod scenes;

@@ -55,7 +55,7 @@ use std::sync::Arc;
 
 pub use collect::{run_init_plans, run_init_plans_up_to, subquery_value};
 pub use scan::ScanOperator;
-pub use scan::pushdown::{EvaluationSite, next_piece};
+pub use scan::pushdown::{EvaluationSite, ScanPiece, next_piece};
 pub use scan::single::{KeyRead, allows_row, read_key};
 pub use scan::undecoded::{RowReader, UndecodedCell, UndecodedRows};
 pub use sort::{SORT_ROW_OVERHEAD, compare_keys, sort_by_keys};

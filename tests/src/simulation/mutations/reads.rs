@@ -9,6 +9,16 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: BugDetector::Seed { workload: "skew", seed: 1, within: Some(200) },
     },
     Mutation {
+        name: "own-writes-reduced",
+        what: "the leaseholders also aggregate the rows that the transaction has written",
+        finder: BugDetector::Test("a_piece_over_an_own_write_is_noticed"),
+    },
+    Mutation {
+        name: "page-at-own-write-unnoted",
+        what: "the page that a reduced scan reads at an own write does not enter the read set",
+        finder: BugDetector::Test("a_page_that_is_left_out_of_the_read_set_is_noticed"),
+    },
+    Mutation {
         name: "unanswered-gets-absent",
         what: "the keys for which a reply has no room are taken for absent",
         finder: BugDetector::Test("wide_values_come_in_bounded_parts"),

@@ -98,15 +98,21 @@ async fn on_call(client: &mut Client) -> Result<(), TargetError> {
     let shift = client.rng.random_range(0..SHIFTS);
     let person = client.rng.random_range(0..2);
     let on_duty = format!("WHERE shift = {shift} AND works = 1");
+    let own = format!("WHERE shift = {shift} AND person = {person}");
     let others = if shift == 0 {
         // An aggregate over the whole table runs at the leaseholders.
         let sql = format!("SELECT count(*) FILTER ({on_duty} AND person <> {person}) FROM duty");
         client.query(&sql).await?[0][0].int() > 0
+    } else if shift == 1 {
+        // After a write, the leaseholders aggregate around it. The gateway reads a page of two rows there.
+        client.query(&format!("UPDATE duty SET works = 0 {own}")).await?;
+        client.query("SET LOCAL scan_page_rows = 2").await?;
+        client.query(&format!("SELECT count(*) FILTER ({on_duty}) FROM duty")).await?[0][0].int() > 0
     } else {
         client.query(&format!("SELECT person FROM duty {on_duty}")).await?.iter().any(|row| row[0].int() != person)
     };
     let works = i64::from(!others);
-    client.query(&format!("UPDATE duty SET works = {works} WHERE shift = {shift} AND person = {person}")).await?;
+    client.query(&format!("UPDATE duty SET works = {works} {own}")).await?;
     Ok(())
 }
 

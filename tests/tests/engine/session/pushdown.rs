@@ -52,6 +52,34 @@ async fn rows_and_errors_are_those_of_a_plain_scan() {
 }
 
 #[tokio::test]
+async fn own_writes_change_neither_the_order_of_rows_and_groups_nor_errors() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut session, TABLE).await;
+    // They lie at both ends of the table and of a range. The deleted row 2050 would raise errors.
+    let writes = [
+        "begin",
+        "insert into t (id, n, f, s) values (0, 40, 1e9, 'first'), (2401, 41, 0.1, 'last')",
+        "update t set n = 30 + id % 3, f = -f, s = 'name 1x' where id in (299, 300, 701, 1500, 1501, 1990)",
+        "delete from t where id in (600, 1701, 2050)",
+        "set scan_page_rows = 20",
+        "savepoint written",
+    ];
+    run_all(&mut session, &writes).await;
+    for (sql, _) in QUERIES.iter().filter(|(_, pushed)| !pushed.is_empty()) {
+        let plain = sql.replace("from t", "from (select * from t limit 10000) t");
+        let mut answers = Vec::new();
+        for (sql, batch_rows) in [(plain.as_str(), 0), (sql, 0), (sql, 100)] {
+            run_all(&mut session, &["rollback to written", &format!("set column_batch_rows = {batch_rows}")]).await;
+            answers.push(answer(&mut session, sql).await);
+        }
+        assert_eq!([&answers[1], &answers[2]], [&answers[0]; 2], "{sql}");
+    }
+    drop(session);
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
 async fn own_writes_are_seen_and_the_columns_read_must_stay() {
     let node = node().await;
     let mut one = connect(node.gateway(), "postgres").await.unwrap();

@@ -20,6 +20,7 @@ pub(super) mod read;
 pub(super) mod read_set;
 pub(super) mod recheck;
 pub(super) mod reduce;
+mod reduce_task;
 pub(super) mod request;
 pub(super) mod row_cache;
 pub(super) mod scan_many;

@@ -11,35 +11,43 @@
 //!
 //! If the whole scan is wanted, waiting ranges that other nodes lead start early, as far as those have slots free (`router/scan_slots.rs`).
 //!
+//! The leaseholders do not know the transaction's own writes, so a part is reduced only up to the first one. From there the
+//! gateway reads a page plainly, and the rest of the part starts anew. Later parts run ahead meanwhile.
+//!
+//! ```text
+//!   own writes                 w  w                          w
+//!   a part       ├── reduced ──┼── page ──┼──── reduced ─────┼── page ──┼─ reduced ─┤
+//! ```
+//! A page takes in all the writes that it passes, and pages grow while little lies between them. So dense writes cost no more
+//! than a plain scan.
+//!
 //! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a read timestamp.
 
+use super::reduce_task::{MAX_BUFFERED_OUTPUT_BYTES, PushdownOutput, RangePushdownTask};
 use crate::UsedColumns;
 use crate::admission::{WaitReason, with_wait_reason};
-use crate::api::{Blob, Reply, Request, TxnMeta};
-use crate::error::{Error, Result};
+use crate::api::{Blob, TxnMeta};
+use crate::error::Result;
 use crate::participant::LONG_WORK_THRESHOLD;
-use crate::router::{Router, SendOutcome};
+use crate::router::Router;
 use crate::transaction::client::Client;
 use crate::transaction::handle::Transaction;
+use crate::transaction::options::{Page, Scan};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, NodeId, Span};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The number of ranges that work for a scan at a time, besides those that start early.
 const MAX_CONCURRENT_SCAN_RANGES: usize = 4;
 /// The number of waiting ranges among which some may start early.
 const EARLY_START_WINDOW_RANGES: usize = 256;
-/// An output of more bytes keeps the slot of its range until it is taken.
-const SMALL_OUTPUT_BYTES: usize = 4 << 10;
 /// Maximum number of parts that run, or whose outputs wait to be taken.
 const MAX_CONCURRENT_PARTS: usize = 8;
-/// Maximum bytes of one range's outputs that wait to be taken; this bounds its channel.
-const MAX_BUFFERED_OUTPUT_BYTES: usize = 1 << 20;
 /// The second range may run further ahead by the bytes taken from the first, up to this, so a long scan keeps two CPUs
 /// busy.
 const MAX_EXTRA_PREFETCH_BYTES: usize = 16 << 20;
@@ -47,8 +55,10 @@ const MAX_EXTRA_PREFETCH_BYTES: usize = 16 << 20;
 const FIRST_AND_MAX_PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
 /// The parts of a scan that begin in place. All further ones are [long work](quorate_net::long_work) from their start.
 const PARTS_BEFORE_LONG_WORK: usize = MAX_CONCURRENT_SCAN_RANGES;
-/// The minimum bytes that a piece is charged.
-const MIN_CHARGED_OUTPUT_BYTES: usize = 1 << 10;
+/// Pairs of the first page at an own write; each further page has twice as many, up to the second number.
+const FIRST_AND_MAX_PAGE_PAIRS: (u64, u64) = (256, 8_192);
+/// After so many reduced pairs, the next page at an own write is small again.
+const MIN_PAIRS_BETWEEN_SMALL_PAGES: u64 = 2_048;
 
 /// A reduced scan in progress. Dropping it ends its tasks.
 #[derive(Debug)]
@@ -68,6 +78,9 @@ pub struct PushdownScan {
     started: usize,
     /// The number of ranges whose pieces have all been taken, and the total.
     ranges: (u64, u64),
+    /// The limit of the last page at an own write, and the pairs that were reduced since.
+    page_pairs: u64,
+    pairs_since_page: u64,
 }
 
 #[derive(Debug)]
@@ -81,6 +94,9 @@ struct WaitingRange {
 
 #[derive(Debug)]
 struct RunningRange {
+    /// The end of its pieces: the first own write, or else `end`.
+    reduced_end: Vec<u8>,
+    end: Vec<u8>,
     pieces: UnboundedReceiver<Result<PushdownOutput>>,
     /// Bytes that its outputs may still take, and how many of them were added to [`MAX_BUFFERED_OUTPUT_BYTES`].
     ahead: Arc<Semaphore>,
@@ -99,20 +115,11 @@ pub enum PushdownScanStep {
         /// The number of pairs in the piece.
         pairs: u64,
     },
-    /// The reduced scan is over, and this part of its span is left to a plain scan.
+    /// The reduced scan has stopped, and this part of its span is left to a plain scan. If it has stopped at an own write,
+    /// [`Transaction::read_past_own_write`] lets it go on instead.
     Declined(Span),
     /// The pieces have covered the span.
     Done,
-}
-
-#[derive(Debug)]
-struct PushdownOutput {
-    span: Span,
-    output: Bytes,
-    pairs: u64,
-    ends_range: bool,
-    _room: OwnedSemaphorePermit,
-    _slot: Option<Arc<OwnedSemaphorePermit>>,
 }
 
 impl PushdownScan {
@@ -126,7 +133,8 @@ impl PushdownScan {
         self.other_nodes = client.other_node_count();
     }
 
-    fn start_ranges(&mut self, router: &Arc<Router>) {
+    fn start_ranges(&mut self, txn: &Transaction) {
+        let router = txn.client.router();
         loop {
             let mut permit = None;
             if self.parts.is_empty() {
@@ -144,18 +152,18 @@ impl PushdownScan {
                 }
             }
             let Some(span) = self.parts.pop_front() else { return };
-            let running = self.start(span, (permit, None), router);
+            let running = self.start(span, (permit, None), txn);
             self.running.push_back(RunningRange { is_last_part: self.parts.is_empty(), ..running });
         }
     }
 
     /// Starts the waiting ranges whose leaders have a slot.
-    fn prefetch_waiting_ranges(&mut self, router: &Arc<Router>) {
+    fn prefetch_waiting_ranges(&mut self, txn: &Transaction) {
         for at in 0..self.waiting.len().min(EARLY_START_WINDOW_RANGES) {
             if let WaitingRange { span, leader: Some(leader), early: None } = &self.waiting[at]
-                && let Some(slot) = router.scan_slots.take(*leader, self.other_nodes)
+                && let Some(slot) = txn.client.router().scan_slots.take(*leader, self.other_nodes)
             {
-                self.waiting[at].early = Some(self.start(span.clone(), (None, Some(slot)), router));
+                self.waiting[at].early = Some(self.start(span.clone(), (None, Some(slot)), txn));
             }
         }
     }
@@ -165,16 +173,40 @@ impl PushdownScan {
         &mut self,
         span: Span,
         (permit, slot): (Option<OwnedSemaphorePermit>, Option<OwnedSemaphorePermit>),
-        router: &Arc<Router>,
+        txn: &Transaction,
     ) -> RunningRange {
+        let router = txn.client.router();
+        let reduced_end =
+            if planted("own-writes-reduced") { span.end.clone() } else { txn.writes.unwritten_until(&span) };
+        let reduced = Span { start: span.start, end: reduced_end.clone() };
+
         let (pieces, receiver) = unbounded_channel();
         let (program, slot) = (self.program.clone(), slot.map(Arc::new));
         let task = RangePushdownTask { router: Arc::clone(router), meta: self.meta, program, pieces, slot };
         let ahead = Arc::new(Semaphore::new(MAX_BUFFERED_OUTPUT_BYTES));
-        let allowance = if self.started < PARTS_BEFORE_LONG_WORK { LONG_WORK_THRESHOLD } else { Duration::ZERO };
-        self.started += 1;
-        router.tasks().spawn(router.runtime().offload_after(allowance, task.run(span, Arc::clone(&ahead), permit)));
-        RunningRange { pieces: receiver, ahead, earned: 0, is_last_part: true }
+        if reduced.start < reduced.end {
+            let allowance = if self.started < PARTS_BEFORE_LONG_WORK { LONG_WORK_THRESHOLD } else { Duration::ZERO };
+            self.started += 1;
+            let work = task.run(reduced, Arc::clone(&ahead), permit);
+            router.tasks().spawn(router.runtime().offload_after(allowance, work));
+        }
+        RunningRange { reduced_end, end: span.end, pieces: receiver, ahead, earned: 0, is_last_part: true }
+    }
+
+    /// Notes that the span is read up to `key`, which lies in the first running part or at its end.
+    fn advance_to(&mut self, key: Vec<u8>) {
+        if let Some(ended) = self.running.pop_front_if(|first| first.end <= key) {
+            self.ranges.0 += u64::from(ended.is_last_part);
+        }
+        self.rest.start = key;
+    }
+
+    /// The limit of the next page at an own write.
+    fn next_page_pairs(&mut self) -> u64 {
+        let (first, most) = FIRST_AND_MAX_PAGE_PAIRS;
+        let are_writes_dense = std::mem::take(&mut self.pairs_since_page) < MIN_PAIRS_BETWEEN_SMALL_PAGES;
+        self.page_pairs = if are_writes_dense { (2 * self.page_pairs).clamp(first, most) } else { first };
+        self.page_pairs
     }
 
     fn split_into_parts(&mut self, mut range: Span, router: &Router) {
@@ -232,11 +264,13 @@ impl Transaction {
             other_nodes: 0,
             ranges: (0, waiting.len() as u64),
             waiting,
+            page_pairs: 0,
+            pairs_since_page: 0,
         })
     }
 
-    /// Takes the next piece of `scan`, whose program uses `columns`. Declines in a cluster of an older version, if the
-    /// reader sees own writes in the span, and if S has moved.
+    /// Takes the next piece of `scan`, whose program uses `columns`. Declines in a cluster of an older version, at an
+    /// own write that the reader sees, and if S has moved.
     ///
     /// # Errors
     /// As [`Transaction::scan`].
@@ -250,17 +284,16 @@ impl Transaction {
         if scan.rest.start >= scan.rest.end {
             return Ok(PushdownScanStep::Done);
         }
-        let Some(PushdownOutput { span, output, pairs, ends_range, .. }) =
-            self.next_pushdown_output(scan).await.transpose()?
-        else {
+        // A reader without a snapshot also sees the writes that came after a part had started.
+        let is_unwritten = |span: &Span| self.writes.unwritten_until(span) == span.end || planted("own-writes-reduced");
+        let piece = self.next_pushdown_output(scan).await.transpose()?;
+        let Some(PushdownOutput { span, output, pairs, .. }) = piece.filter(|piece| is_unwritten(&piece.span)) else {
             return Ok(PushdownScanStep::Declined(scan.rest.clone()));
         };
         scan.extend_prefetch_budget(output.len());
         self.count_request_at(&span.start).await?;
-        if let Some(ended) = scan.running.pop_front_if(|_| ends_range) {
-            scan.ranges.0 += u64::from(ended.is_last_part);
-        }
-        scan.rest.start.clone_from(&span.end);
+        scan.advance_to(span.end.clone());
+        scan.pairs_since_page += pairs;
         self.shrink_read_set();
         self.snapshot.note_read();
         if let Some(observations) = &mut self.observations {
@@ -277,17 +310,49 @@ impl Transaction {
         Ok(PushdownScanStep::Piece { output, pairs })
     }
 
+    /// If `scan` has declined at an own write, reads a page of at most `limit` pairs from there, without locks. The scan
+    /// then goes on after that page. `None` if it has declined for another reason.
+    ///
+    /// # Errors
+    /// As [`Transaction::scan`].
+    #[crate::boxed]
+    pub async fn read_past_own_write(
+        &mut self,
+        scan: &mut PushdownScan,
+        limit: u64,
+        columns: &UsedColumns,
+    ) -> Result<Option<Vec<(Bytes, Bytes)>>> {
+        let at_write = scan.running.front().filter(|part| part.reduced_end <= scan.rest.start);
+        let Some(part) = at_write.filter(|_| self.can_push_down(scan)) else { return Ok(None) };
+        let (end, is_last_part) = (part.end.clone(), part.is_last_part);
+
+        let request = Scan {
+            limit: Some(scan.next_page_pairs().min(limit).max(1)),
+            looks_only: planted("page-at-own-write-unnoted"),
+            ..Scan::all(Span { start: scan.rest.start.clone(), end: end.clone() })
+        };
+        let Page { pairs, resume } = self.scan_columns(request, columns).await?;
+
+        match resume {
+            Some(rest) if rest.start < rest.end => {
+                scan.advance_to(rest.start.clone());
+                let restarted = scan.start(rest, (None, None), self);
+                scan.running[0] = RunningRange { is_last_part, ..restarted };
+            }
+            _ => scan.advance_to(end),
+        }
+        Ok(Some(pairs))
+    }
+
     /// Lets other nodes begin with a scan that [is wanted whole](PushdownScan::expect_full_scan), before its first piece is asked for.
     pub fn start_pushdown_scan(&self, scan: &mut PushdownScan) {
         if scan.other_nodes > 0 && self.can_push_down(scan) {
-            scan.prefetch_waiting_ranges(self.client.router());
+            scan.prefetch_waiting_ranges(self);
         }
     }
 
     fn can_push_down(&self, scan: &PushdownScan) -> bool {
-        self.client.version().has(Feature::Reductions)
-            && self.snapshot.read_id() == scan.meta.read_id
-            && !self.writes.has_visible_in(&scan.rest)
+        self.client.version().has(Feature::Reductions) && self.snapshot.read_id() == scan.meta.read_id
     }
 
     async fn next_pushdown_output(&self, scan: &mut PushdownScan) -> Option<Result<PushdownOutput>> {
@@ -295,9 +360,9 @@ impl Transaction {
             return None;
         }
         let router = self.client.router();
-        scan.start_ranges(router);
+        scan.start_ranges(self);
         if scan.other_nodes > 0 {
-            scan.prefetch_waiting_ranges(router);
+            scan.prefetch_waiting_ranges(self);
         }
         let piece = std::pin::pin!(scan.running.front_mut()?.pieces.recv());
         let piece = with_wait_reason(piece, || WaitReason::Idle);
@@ -305,57 +370,6 @@ impl Transaction {
             // The piece may be slow without waiting for a lock: the plain scan finds out.
             Some(limit) => router.runtime().timeout(limit, piece).await?,
             None => piece.await,
-        }
-    }
-}
-
-/// Asks for the pieces of one range, and of those that are split off it meanwhile. It declines by ending early.
-struct RangePushdownTask {
-    router: Arc<Router>,
-    meta: TxnMeta,
-    program: Blob,
-    pieces: UnboundedSender<Result<PushdownOutput>>,
-    /// The leader's slot, if the range has started early.
-    slot: Option<Arc<OwnedSemaphorePermit>>,
-}
-
-impl RangePushdownTask {
-    async fn run(self, mut rest: Span, ahead: Arc<Semaphore>, mut permit: Option<OwnedSemaphorePermit>) {
-        while rest.start < rest.end {
-            let piece = tokio::select! {
-                biased;
-                () = self.pieces.closed() => return,
-                piece = self.fetch_next_output(&mut rest, &ahead) => piece,
-            };
-            // From here on the task may wait for a cursor that is not being read.
-            drop(permit.take());
-            let Some(piece) = piece.transpose() else { return };
-            let failed = piece.is_err();
-            if self.pieces.send(piece).is_err() || failed {
-                return;
-            }
-        }
-    }
-
-    /// Takes the first piece off `rest`.
-    async fn fetch_next_output(&self, rest: &mut Span, ahead: &Arc<Semaphore>) -> Result<Option<PushdownOutput>> {
-        loop {
-            let route = self.router.locate(&rest.start).await?;
-            let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
-            let request = || Request::Reduce { meta: self.meta, span: part.clone(), program: self.program.clone() };
-            let (output, pairs, resume) = match self.router.send(&route, request).await.answer {
-                SendOutcome::Reply(Reply::Reduced { output, pairs, resume }) => (output.0, pairs, resume),
-                SendOutcome::Reply(_) => return Ok(None),
-                SendOutcome::Moved => continue,
-                SendOutcome::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
-            };
-            let span = Span { start: part.start, end: resume.unwrap_or(part.end) };
-            rest.start.clone_from(&span.end);
-            let bytes = output.len().clamp(MIN_CHARGED_OUTPUT_BYTES, MAX_BUFFERED_OUTPUT_BYTES) as u32;
-            let Ok(room) = Arc::clone(ahead).acquire_many_owned(bytes).await else { return Ok(None) };
-            let (ends_range, slot) =
-                (rest.start >= rest.end, self.slot.clone().filter(|_| output.len() > SMALL_OUTPUT_BYTES));
-            return Ok(Some(PushdownOutput { span, output, pairs, ends_range, _room: room, _slot: slot }));
         }
     }
 }

@@ -111,8 +111,13 @@ impl TxnWrites {
         self.overlay.get_before(key, self.visible_before)
     }
 
-    pub fn has_visible_in(&self, span: &Span) -> bool {
-        self.overlay.iter_before(span, false, self.visible_before).next().is_some()
+    /// The key of the first visible write in `span`, or else its end. It is the start if the disk cannot be read.
+    pub fn unwritten_until(&self, span: &Span) -> Vec<u8> {
+        match self.overlay.iter_before(span, false, self.visible_before).advance() {
+            Ok(Some(write)) => write.key.to_vec(),
+            Ok(None) => span.end.clone(),
+            Err(_) => span.start.clone(),
+        }
     }
 
     /// [`WriteOverlay::count_deletions_ahead`] among the visible writes.

@@ -2,18 +2,19 @@
 //! leaseholders; where they decline, the row operator reads on, and finds the error if there is one.
 
 use super::{Chunk, batch_rows};
+use crate::Row;
 use crate::column::compiled_expr::CompiledExpr;
 use crate::column::{ColumnBatch, KeyFilter, all_rows};
 use crate::eval::Context;
 use crate::keys::ScanLayout;
-use crate::operator::{EvaluationSite, ScanOperator, next_piece};
+use crate::operator::{EvaluationSite, ScanOperator, ScanPiece, next_piece};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::pushdown::{ColumnDemand, ColumnProgram, ScanOutputUsage, conjuncts};
 use crate::settings::DEFAULT_BATCH_ROWS;
 use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Scan;
 use quorate_storage::Span;
-use quorate_txn::transaction::{PushdownScan, PushdownScanStep};
+use quorate_txn::transaction::PushdownScan;
 use quorate_types::error::Result;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -114,7 +115,10 @@ impl ColumnScan {
                     return Ok(Some(Chunk::Columns(batch)));
                 }
             } else if self.pieces.is_some() {
-                self.take_piece(scan, layout, context).await?;
+                let rows = self.take_piece(scan, layout, context).await?;
+                if !rows.is_empty() {
+                    return Ok(Some(Chunk::Rows(rows)));
+                }
             } else if let Some(rows) = box_in_place(|| self.rows.next(context)).await? {
                 return Ok(Some(Chunk::Rows(rows)));
             } else if let Some(span) = self.rows.take_paused_span() {
@@ -157,20 +161,22 @@ impl ColumnScan {
         Ok(())
     }
 
-    async fn take_piece(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<()> {
-        let (Some(pieces), Some(program)) = (&mut self.pieces, &self.program) else { return Ok(()) };
+    /// Puts the batches of the next piece into `ready`, or returns the rows of a page with own writes.
+    async fn take_piece(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<Vec<Row>> {
+        let (Some(pieces), Some(program)) = (&mut self.pieces, &self.program) else { return Ok(Vec::new()) };
         match next_piece(pieces, scan, layout, context).await? {
-            PushdownScanStep::Piece { output, .. } => {
+            ScanPiece::Output(output) => {
                 self.ready = program.decode_batches(&output)?.into();
-                return Ok(());
+                return Ok(Vec::new());
             }
-            PushdownScanStep::Declined(rest) => self.rows.set_evaluation_site(EvaluationSite::Declined, Some(rest)),
-            PushdownScanStep::Done => {
+            ScanPiece::Rows(rows) => return Ok(rows),
+            ScanPiece::Declined(rest) => self.rows.set_evaluation_site(EvaluationSite::Declined, Some(rest)),
+            ScanPiece::Done => {
                 self.rows.set_evaluation_site(EvaluationSite::Offering { read: 0, after: self.first_entries }, None)
             }
         }
         self.pieces = None;
-        Ok(())
+        Ok(Vec::new())
     }
 
     async fn filter_batch(&mut self, scan: &Scan, batch: &ColumnBatch, context: &mut Context<'_>) -> Result<Vec<u32>> {

@@ -8,12 +8,15 @@
 //!   other aggregates             after the first page
 //!   a filter alone               after `PUSHDOWN_THRESHOLD` entries, since the operators above may want only the first rows
 //! ```
+//! At each own write of the transaction, a page of rows comes between the pieces of the leaseholders.
 
-use super::{ScanOperator, lock_rows, locks_rows};
+use super::{ScanOperator, entry_rows, lock_rows, locks_rows};
 use crate::Row;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use crate::pushdown;
+use bytes::Bytes;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Scan;
 use quorate_planner::plan::fragment::FragmentGrouping;
 use quorate_storage::Span;
@@ -30,6 +33,17 @@ pub enum ScanOutput {
     Rows(Vec<Row>),
     /// Groups of rows: the key, then count and value of each aggregate.
     Groups(Vec<Row>),
+}
+
+/// The next part of a span that was pushed down.
+pub enum ScanPiece {
+    /// The output of the leaseholders' program.
+    Output(Bytes),
+    /// The rows that pass the filter, of a page with own writes.
+    Rows(Vec<Row>),
+    /// The rest of the span, which is left to the gateway.
+    Declined(Span),
+    Done,
 }
 
 /// Where the first span of a scan is evaluated.
@@ -104,17 +118,18 @@ impl EvaluationSite {
         }
         let EvaluationSite::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
         match next_piece(pieces, scan, layout, context).await? {
-            PushdownScanStep::Piece { output, .. } => {
+            ScanPiece::Rows(rows) => return Ok(Some(ScanOutput::Rows(rows))),
+            ScanPiece::Output(output) => {
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => ScanOutput::Groups(pushdown::decode_groups(&output, grouping)?),
                     None => ScanOutput::Rows(decode_pushdown_rows(scan, layout, &output, context).await?),
                 }));
             }
-            PushdownScanStep::Declined(rest) => {
+            ScanPiece::Declined(rest) => {
                 spans.push_front(rest);
                 *self = EvaluationSite::Declined;
             }
-            PushdownScanStep::Done => *self = EvaluationSite::Gateway(0),
+            ScanPiece::Done => *self = EvaluationSite::Gateway(0),
         }
         Ok(None)
     }
@@ -142,20 +157,49 @@ pub async fn next_piece(
     scan: &Scan,
     layout: &ScanLayout,
     context: &mut Context<'_>,
-) -> Result<PushdownScanStep> {
+) -> Result<ScanPiece> {
     let used = if layout.is_primary { &layout.used } else { &None };
-    let next = context.reader().next_pushdown_step(pieces, used).await?;
-    context
-        .env
-        .facts
-        .job
-        .set_scan_progress(matches!(next, PushdownScanStep::Piece { .. }).then(|| pieces.range_progress()));
-    if let PushdownScanStep::Piece { pairs, .. } = next {
-        context.env.facts.job.read(pairs as usize);
-        context.env.facts.state.activity.count_scans(scan, 0, pairs as usize);
-        context.count_entries(pairs as usize);
+    let step = context.reader().next_pushdown_step(pieces, used).await?;
+    let piece = match step {
+        PushdownScanStep::Piece { output, pairs } => {
+            count_entries(scan, pairs as usize, context);
+            ScanPiece::Output(output)
+        }
+        PushdownScanStep::Declined(rest) => {
+            let limit = context.env.settings.derived().scan_page_rows as u64;
+            let page = context.reader().read_past_own_write(pieces, limit, used).await?;
+            match page {
+                Some(pairs) => ScanPiece::Rows(box_in_place(|| rows_of_page(scan, layout, pairs, context)).await?),
+                None => ScanPiece::Declined(rest),
+            }
+        }
+        PushdownScanStep::Done => ScanPiece::Done,
+    };
+    let goes_on = matches!(piece, ScanPiece::Output(_) | ScanPiece::Rows(_));
+    context.env.facts.job.set_scan_progress(goes_on.then(|| pieces.range_progress()));
+    Ok(piece)
+}
+
+fn count_entries(scan: &Scan, count: usize, context: &mut Context<'_>) {
+    context.env.facts.job.read(count);
+    context.env.facts.state.activity.count_scans(scan, 0, count);
+    context.count_entries(count);
+}
+
+/// The rows of a page that pass the filter. A scan that locks has a filter here, so they are locked after it.
+async fn rows_of_page(
+    scan: &Scan,
+    layout: &ScanLayout,
+    pairs: Vec<(Bytes, Bytes)>,
+    context: &mut Context<'_>,
+) -> Result<Vec<Row>> {
+    count_entries(scan, pairs.len(), context);
+    interrupt::spend_and_yield(pairs.len()).await?;
+    let (mut entries, mut rows) = (pairs.into_iter(), Vec::new());
+    while entries.len() > 0 {
+        rows.extend(entry_rows(scan, layout, &mut entries, context).await?.into_iter().flatten());
     }
-    Ok(next)
+    Ok(rows)
 }
 
 /// The rows that have passed the filter at a leaseholder. The filter is reapplied only to rows that are reread under a
