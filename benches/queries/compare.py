@@ -4,6 +4,9 @@
     benches/queries/compare.py web tpch [--scale 1] [--nodes 3] [--query-memory 64MiB] [--only NAME,NAME]
     benches/queries/compare.py sort --query-memory 256MiB
     benches/queries/compare.py search --timeout 300
+    benches/queries/compare.py tpch --duckdb
+    benches/queries/compare.py tpch --first-run --only q1,q6
+    benches/queries/compare.py tpch --scale 1 --cache 140MiB --only q1,q6     lineitem has about five times the cache
 
 Suites: web (a shop), subqueries (correlated ones, over the same rows), tpch (needs `pip install tpchgen-cli`),
 sort (ten million rows), search (inverted indexes). Without --postgres it needs what benches/postgres.py needs.
@@ -13,10 +16,14 @@ A time is the median of up to 15 runs after one that warms up; a statement that 
 that of all threads of all nodes, and of PostgreSQL's backend alone, which has no parallel workers, no JIT and 64 MB of
 work_mem. With --nodes 3 the first node leads all ranges, and queries go to another. The exit code is 1 if an answer differs
 or Quorate fails a query.
+
+With --first-run both servers restart before each query, which then runs once; the files stay in the system's cache. A PostgreSQL
+that the script starts has as much `shared_buffers` as --cache says. --duckdb adds the times of DuckDB on one thread to those of TPC-H.
 """
 
 import argparse
 import json
+import re
 import statistics
 import sys
 import time
@@ -29,8 +36,9 @@ sys.path.append(str(Path(__file__).resolve().parents[1]))
 import data
 import suite
 import wire
+from duck import DuckDb, is_same_answer
 from measure import emit, tell
-from nodes import PORT, Cluster
+from nodes import PORT, Cluster, require
 from postgres import Postgres
 from servers import Peer, Quorate, System
 
@@ -116,17 +124,32 @@ def measure(system: System, query: suite.Query, budget: float) -> Measured:
     return measured
 
 
+def open_suite(server: Quorate | Peer, name: str, options: argparse.Namespace) -> System:
+    system = server.open(database_of(TABLES_OF.get(name, name), options.scale))
+    for session in system.sessions:
+        session.query(f"set statement_timeout = '{options.timeout}s'")
+    return system
+
+
+def open_duckdb(name: str, options: argparse.Namespace) -> DuckDb:
+    folder = options.dir / "data" / database_of(name, options.scale)
+    data.generate(name, options.scale, folder)
+    return DuckDb(name, folder)
+
+
 def compare(name: str, servers: tuple[Quorate, Peer], options: argparse.Namespace, report: dict[str, object]) -> bool:
     """Runs a suite and prints its figures; whether all answers are right."""
-    systems = [server.open(database_of(TABLES_OF.get(name, name), options.scale)) for server in servers]
-    for system in systems:
-        for session in system.sessions:
-            session.query(f"set statement_timeout = '{options.timeout}s'")
-    ratios, is_right = {}, True
+    systems = [open_suite(server, name, options) for server in servers]
+    duckdb = open_duckdb(name, options) if options.duckdb and name == "tpch" else None
+    ratios, duckdb_ratios, is_right = {}, [], True
     for query in suite.queries(name, options.scale):
         if (options.only and query.name not in options.only) or query.name in options.skip:
             continue
-        own, other = (measure(system, query, options.budget) for system in systems)
+        if options.first_run:
+            for server in servers:
+                server.restart()
+            systems = [open_suite(server, name, options) for server in servers]
+        own, other = (measure(system, query, 0 if options.first_run else options.budget) for system in systems)
         (cpu, wall), (other_cpu, other_wall) = own.medians(), other.medians()
         notes = [f"{system}: {it.error}" for system, it in ((Quorate.name, own), (Peer.name, other)) if it.error]
         if not notes and own.rows != other.rows:
@@ -137,11 +160,17 @@ def compare(name: str, servers: tuple[Quorate, Peer], options: argparse.Namespac
             ratios[query.name] = cpu / other_cpu
         notes += [f"the node led {own.leases} ranges"] if own.leases else []
         figures = {"cpu": cpu, "wall": wall, "postgres_cpu": other_cpu, "postgres_wall": other_wall, "notes": notes}
+        if duckdb and query.name in ratios:
+            duckdb_cpu, rows = duckdb.run(query)
+            figures |= {"duckdb_cpu": duckdb_cpu, "duckdb_agrees": is_same_answer(rows, other.rows)}
+            duckdb_ratios.append(duckdb_cpu / other_cpu)
         emit("query", suite=name, query=query.name, ratio=ratios.get(query.name), rows=len(other.rows), is_answered=not other.error, **figures)
         report[f"{name}/{query.name}"] = figures
     if ratios:
         worst = max(ratios, key=ratios.__getitem__)
-        emit("suite", suite=name, queries=len(ratios), mean_ratio=statistics.geometric_mean(ratios.values()), worst=worst, worst_ratio=ratios[worst])
+        means = {"mean_ratio": statistics.geometric_mean(ratios.values())}
+        means |= {"duckdb_mean_ratio": statistics.geometric_mean(duckdb_ratios)} if duckdb_ratios else {}
+        emit("suite", suite=name, queries=len(ratios), **means, worst=worst, worst_ratio=ratios[worst])
     return is_right
 
 
@@ -160,24 +189,27 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--skip", type=lambda names: names.split(","), default=[], metavar="A,B")
     parser.add_argument("--timeout", type=int, default=60, metavar="SECONDS", help="of one statement")
     parser.add_argument("--budget", type=float, default=0.12, metavar="SECONDS", help="of CPU after which a query is not repeated")
+    parser.add_argument("--first-run", action="store_true", help="measure each query once, right after a start of the servers")
+    parser.add_argument("--duckdb", action="store_true", help="also run TPC-H on DuckDB; needs `pip install duckdb`")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also gets the figures")
     return parser.parse_args()
 
 
 def main() -> int:
     options = arguments()
+    require(not (options.first_run and options.postgres), "--first-run cannot restart the PostgreSQL of --postgres")
     flags = ["--http-addr=off", "--cache", options.cache, *(["--query-memory", options.query_memory] if options.query_memory else [])]
     folder = options.dir and options.dir / f"quorate-{options.nodes}"
     report: dict[str, object] = {}
     with ExitStack() as stack, Cluster(*flags, binary=options.quorate, port=options.port, folder=folder) as cluster:
         options.dir = options.dir or cluster.folder
         quorate = Quorate(cluster)
-        servers = (quorate, Peer(options.postgres or stack.enter_context(Postgres(enable_seqscan="on")).port))
+        buffers = re.sub(r"iB$", "B", options.cache)
+        servers = (quorate, Peer(options.postgres or stack.enter_context(Postgres(enable_seqscan="on", shared_buffers=buffers))))
         quorate.start(options.nodes)
         if any([load(server, TABLES_OF.get(name, name), options) for name in options.suites for server in servers]):
             # So that a run that loads measures the same as one that does not, its memory too.
-            cluster.stop()
-            quorate.start(options.nodes)
+            quorate.restart()
         is_right = all([compare(name, servers, options, report) for name in options.suites])
         emit("memory", peak_mib=cluster.peak_mib())
         cluster.stop()

@@ -4,6 +4,7 @@ import time
 from collections import Counter
 
 from nodes import Cluster, process_cpu
+from postgres import Postgres
 from wire import Connection
 
 POSTGRES_SETTINGS = ["max_parallel_workers_per_gather = 0", "jit = off", "work_mem = '64MB'", "random_page_cost = 1.1"]
@@ -40,12 +41,18 @@ class System:
 
 
 class Peer:
-    """A PostgreSQL that runs already."""
+    """A PostgreSQL that runs already: one of this script, or another at a port."""
 
     name = "PostgreSQL"
 
-    def __init__(self, port: int) -> None:
-        self.port = port
+    def __init__(self, server: Postgres | int) -> None:
+        self.server = server
+        self.port = server if isinstance(server, int) else server.port
+
+    def restart(self) -> None:
+        assert isinstance(self.server, Postgres)
+        self.server.stop()
+        self.server.start()
 
     def open(self, database: str) -> System:
         session = Connection(self.port, "postgres", database)
@@ -70,6 +77,11 @@ class Quorate:
         if count > 1:
             # Leaders would otherwise follow the client.
             nodes[0].sql("select quorate.set_cluster_setting('preferred_locality', 'zone=1')")
+
+    def restart(self) -> None:
+        count = len(self.cluster.nodes)
+        self.cluster.stop()
+        self.start(count)
 
     def open(self, database: str) -> System:
         return System([node.connect(database) for node in self.cluster.nodes], [node.process.pid for node in self.cluster.nodes], [])
