@@ -13,6 +13,11 @@ pub trait ColumnSource {
     /// The values of the selected `rows` in a slot; `None` if they cannot be read.
     fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>>;
 
+    /// All rows of a slot, if lending them costs no more than `column` does for a few.
+    fn whole_column(&self, _slot: usize) -> Option<&ColumnVector> {
+        None
+    }
+
     /// Computes `->>` with a key on a `jsonb` column without parsing the documents. `None` if the source cannot do
     /// that.
     fn json_member(&self, _slot: usize, _key: &str, _rows: &[u32]) -> Option<ColumnVector> {
@@ -45,6 +50,10 @@ impl ColumnSource for ColumnBatch {
     fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
         let column = self.columns.get(slot)?;
         Some(if rows.len() == self.count { Cow::Borrowed(column) } else { Cow::Owned(column.gather(rows)) })
+    }
+
+    fn whole_column(&self, slot: usize) -> Option<&ColumnVector> {
+        self.columns.get(slot)
     }
 }
 
@@ -146,8 +155,12 @@ impl ColumnSource for SelectedRows<'_> {
     }
 
     fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
-        let column = self.columns.get(slot)?.get_or_init(|| self.source.column(slot, self.rows)).as_deref()?;
+        let column = self.whole_column(slot)?;
         Some(if rows.len() == self.rows.len() { Cow::Borrowed(column) } else { Cow::Owned(column.gather(rows)) })
+    }
+
+    fn whole_column(&self, slot: usize) -> Option<&ColumnVector> {
+        self.columns.get(slot)?.get_or_init(|| self.source.column(slot, self.rows)).as_deref()
     }
 
     fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<ColumnVector> {

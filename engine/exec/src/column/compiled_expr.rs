@@ -2,7 +2,7 @@
 //! neither, or they give up, the row evaluator takes the batch.
 
 use super::batch::ColumnBatch;
-use super::kernel::{Kernel, KernelDecoder, membership_kernel};
+use super::kernel::{Kernel, KernelDecoder, LikeKernel, membership_kernel};
 use super::operations::Operation;
 use super::vector::ColumnVector;
 use crate::eval::{Context, Env};
@@ -10,7 +10,7 @@ use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::FragmentCompiler;
 use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
-use quorate_types::like::{LikePattern, escape_char};
+use quorate_types::like::escape_char;
 use quorate_types::{Type, Value, interrupt};
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -169,7 +169,7 @@ fn escaped_like_kernel(expr: &Expr, env: &Env) -> Option<Kernel> {
         _ => None,
     };
     let escape = escape_char(constant(escape)?.as_str()?).ok()?;
-    let pattern = LikePattern::new(constant(pattern)?.as_str()?, escape, *case_insensitive).ok()?;
+    let pattern = LikeKernel::new(constant(pattern)?.as_str()?, escape, *case_insensitive)?;
     let kernel = Kernel::Like(Box::new(kernel_via_fragment_code(input, env)?), pattern);
     Some(if *negated { Kernel::Not(Box::new(kernel)) } else { kernel })
 }

@@ -5,6 +5,7 @@
 //! ```
 //! A `char(n)` is stored without its trailing blanks, as it is compared. A NULL is an empty string.
 
+use super::gather;
 use super::vector::{NO_ROW, NullMask};
 use bincode::{Decode, Encode};
 use quorate_types::{Text, Value};
@@ -12,6 +13,8 @@ use std::borrow::Cow;
 
 /// Longer strings stay values, which a join repeats without copying them.
 const MAX_PACKED_STRING_BYTES: usize = 1_024;
+/// A column with more rows for each one that is gathered is not worth the search for [`TextColumn::single_bytes`].
+const MAX_SEARCHED_ROWS_PER_GATHERED: usize = 4;
 
 /// Strings that are all `text`, or all `char(n)`.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -25,6 +28,9 @@ pub struct TextColumn {
 }
 
 impl TextColumn {
+    /// Bytes of a row beside its string.
+    pub const ROW_OVERHEAD: usize = size_of::<usize>() + size_of::<u16>();
+
     pub fn new(is_padded: bool) -> TextColumn {
         TextColumn {
             text: String::new(),
@@ -79,9 +85,26 @@ impl TextColumn {
         self.bounds.len() - 1
     }
 
+    /// Bytes of all rows.
+    pub fn size(&self) -> usize {
+        self.text.len() - self.bounds[0] + self.count() * TextColumn::ROW_OVERHEAD
+    }
+
     /// The bytes of all strings, and where each begins and the last one ends.
     pub fn buffer(&self) -> (&[u8], &[usize]) {
         (self.text.as_bytes(), &self.bounds)
+    }
+
+    /// The byte of each row, if every string has exactly one. It takes a pass over the rows to find that out.
+    pub fn single_bytes(&self) -> Option<&[u8]> {
+        let has_gaps = || self.bounds.iter().enumerate().fold(0, |gaps, (row, bound)| gaps | (row ^ bound)) != 0;
+        (self.text.len() == self.count() && !has_gaps()).then_some(self.text.as_bytes())
+    }
+
+    /// The number of blanks that pad a string.
+    #[inline]
+    pub fn padding(&self, row: usize) -> usize {
+        self.blanks.as_ref().map_or(0, |blanks| usize::from(blanks[row]))
     }
 
     /// The bytes that are compared.
@@ -107,7 +130,7 @@ impl TextColumn {
     #[inline]
     pub fn string(&self, row: usize) -> Cow<'_, str> {
         let trimmed = self.trimmed(row);
-        match self.blanks.as_ref().map_or(0, |blanks| usize::from(blanks[row])) {
+        match self.padding(row) {
             0 => Cow::Borrowed(trimmed),
             blanks => {
                 let mut padded = String::with_capacity(trimmed.len() + blanks);
@@ -171,17 +194,35 @@ impl TextColumn {
     /// Appends `rows` of `other`, which is padded if this is.
     pub fn extend_from(&mut self, other: &TextColumn, rows: &[u32]) {
         self.nulls.extend_from(self.count(), &other.nulls, rows);
-        self.bounds.reserve(rows.len());
-        self.text.reserve(rows.len() * (other.text.len() / other.bounds.len()));
-        for row in rows {
+        if let (Some(own), Some(other)) = (&mut self.blanks, &other.blanks) {
+            gather::extend(own, other, rows);
+        }
+        let start = self.text.len();
+        if let Some(range) = gather::as_range(rows) {
+            let (first, last) = (other.bounds[range.start], other.bounds[range.end]);
+            self.text.push_str(&other.text[first..last]);
+            return self
+                .bounds
+                .extend(other.bounds[range.start + 1..=range.end].iter().map(|end| start + (end - first)));
+        }
+        if other.count() <= MAX_SEARCHED_ROWS_PER_GATHERED * rows.len()
+            && let Some(single_bytes) = other.single_bytes()
+            && !rows.contains(&NO_ROW)
+        {
+            let mut bytes = Vec::new();
+            gather::extend(&mut bytes, single_bytes, rows);
+            if let Ok(text) = std::str::from_utf8(&bytes) {
+                self.text.push_str(text);
+                return self.bounds.extend(start + 1..start + 1 + rows.len());
+            }
+        }
+        self.text.reserve(rows.len() * (other.text.len() / other.bounds.len() + 1));
+        self.bounds.extend(rows.iter().map(|row| {
             if *row != NO_ROW {
                 self.text.push_str(other.trimmed(*row as usize));
             }
-            self.bounds.push(self.text.len());
-        }
-        if let (Some(own), Some(other)) = (&mut self.blanks, &other.blanks) {
-            own.extend(rows.iter().map(|row| other.get(*row as usize).copied().unwrap_or(0)));
-        }
+            self.text.len()
+        }));
     }
 
     #[inline]

@@ -11,6 +11,7 @@
 //! Invariant: a value comes out as it went in, with its scale and its padding.
 //! Invariant: order, equality and hashes are those of [`Value`], whatever the forms are.
 
+use super::gather;
 use super::texts::TextColumn;
 use bincode::{Decode, Encode};
 use quorate_types::numeric::View;
@@ -96,8 +97,8 @@ impl WordKind {
             WordKind::Int4 | WordKind::Date => (i32::MIN.into(), i32::MAX.into()),
             _ => return true,
         };
-        // No early exit, so that the loop is vectorized.
-        words.iter().filter(|word| !(least..=greatest).contains(*word)).count() == 0
+        // Each range has a power of two of values, so the bits of all offsets can be tested at once, in a vectorized loop.
+        words.iter().fold(0, |bits, word| bits | word.wrapping_sub(least)) & !(greatest - least) == 0
     }
 }
 
@@ -120,8 +121,17 @@ impl NullMask {
         self.0[row] = true;
     }
 
-    pub fn rows(&self) -> impl Iterator<Item = usize> {
-        self.0.iter().enumerate().filter_map(|(row, is_null)| is_null.then_some(row))
+    /// For each row up to the last NULL, whether it is one.
+    pub fn flags(&self) -> &[bool] {
+        &self.0
+    }
+
+    /// The rows that are NULL here or in `other`.
+    pub fn union(&self, other: &NullMask) -> NullMask {
+        let (longer, shorter) = if self.0.len() < other.0.len() { (other, self) } else { (self, other) };
+        let mut union = longer.clone();
+        union.0.iter_mut().zip(&shorter.0).for_each(|(own, other)| *own |= other);
+        union
     }
 
     /// Whether all NULL rows are below `rows`.
@@ -131,12 +141,13 @@ impl NullMask {
 
     /// Notes the NULLs among `rows` of `other`, which are appended at `start`.
     pub fn extend_from(&mut self, start: usize, other: &NullMask, rows: &[u32]) {
-        if !other.is_empty() || rows.contains(&NO_ROW) {
-            for (at, row) in rows.iter().enumerate() {
-                if *row == NO_ROW || other.contains(*row as usize) {
-                    self.insert(start + at);
-                }
-            }
+        if other.is_empty() && !rows.contains(&NO_ROW) {
+            return;
+        }
+        let is_null = |row: &u32| other.0.get(*row as usize).copied().unwrap_or(*row == NO_ROW);
+        if let Some(last) = rows.iter().rposition(is_null) {
+            self.0.resize(start, false);
+            self.0.extend(rows[..=last].iter().map(is_null));
         }
     }
 }
@@ -305,13 +316,20 @@ impl ColumnVector {
             *self = match other {
                 ColumnVector::Words(words) => ColumnVector::Words(WordColumn::new(words.kind, Vec::new())),
                 ColumnVector::Texts(texts) => ColumnVector::Texts(TextColumn::new(texts.is_padded())),
+                ColumnVector::Repeated(value, _) if WordKind::of(value).is_some() => ColumnVector::empty_for(value),
                 ColumnVector::Repeated(..) | ColumnVector::Values(_) => ColumnVector::default(),
             };
         }
         match (&mut *self, other) {
             (ColumnVector::Words(own), ColumnVector::Words(other)) if own.kind == other.kind => {
                 own.nulls.extend_from(own.words.len(), &other.nulls, rows);
-                own.words.extend(rows.iter().map(|row| other.words.get(*row as usize).copied().unwrap_or(0)));
+                gather::extend(&mut own.words, &other.words, rows);
+            }
+            (ColumnVector::Words(own), ColumnVector::Repeated(value, _))
+                if let Some((_, word)) = WordKind::of(value).filter(|(kind, _)| *kind == own.kind) =>
+            {
+                own.nulls.extend_from(own.words.len(), &NullMask::default(), rows);
+                own.words.resize(own.words.len() + rows.len(), word);
             }
             (ColumnVector::Texts(own), ColumnVector::Texts(other)) if own.is_padded() == other.is_padded() => {
                 own.extend_from(other, rows);
@@ -375,7 +393,7 @@ impl ColumnVector {
             ColumnVector::Repeated(Value::Null, _) => 0,
             ColumnVector::Repeated(value, _) => value.size(),
             ColumnVector::Words(_) => size_of::<i64>(),
-            ColumnVector::Texts(texts) => texts.bytes(row).len() + size_of::<usize>() + size_of::<u16>(),
+            ColumnVector::Texts(texts) => texts.bytes(row).len() + TextColumn::ROW_OVERHEAD,
             ColumnVector::Values(values) => values[row].size(),
         }
     }
@@ -384,7 +402,8 @@ impl ColumnVector {
     pub fn size(&self) -> usize {
         match self {
             ColumnVector::Repeated(..) | ColumnVector::Words(_) => self.count() * self.size_of_row(0),
-            _ => (0..self.count()).map(|row| self.size_of_row(row)).sum(),
+            ColumnVector::Texts(texts) => texts.size(),
+            ColumnVector::Values(values) => values.iter().map(Value::size).sum(),
         }
     }
 }

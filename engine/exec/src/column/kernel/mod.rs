@@ -4,24 +4,31 @@
 //!   read.rs        code, which may be malformed ─► Kernel
 //!   value.rs       a kernel's values in the selected rows
 //!   condition.rs   its truth in those rows; AND, OR and CASE narrow the selection, so they are as lazy as in `eval`
-//!   words.rs       arithmetic, casts and comparisons in 64 bits
+//!   truths.rs      true, false and NULL as two masks of bits (mask.rs)
+//!   compare.rs     comparisons and IN; strings.rs has those of packed strings, and LIKE
+//!   words.rs       arithmetic and casts in 64 bits; floats.rs has those of doubles
 //! ```
 //! Where 64 bits are not enough, a kernel calls the same function as `eval`, value by value. `None` stands for any
 //! error.
 
+mod compare;
 mod condition;
+mod floats;
+mod mask;
 mod read;
+mod strings;
+mod truths;
 mod value;
 mod words;
 
 pub use read::{KernelDecoder, membership_kernel, type_of};
+pub use strings::LikeKernel;
 
 use super::vector::ColumnVector;
 use quorate_function::Function;
 use quorate_function::extension::vector::QueryVector;
 use quorate_planner::plan::CompareOp;
 use quorate_types::arith::ArithOp;
-use quorate_types::like::LikePattern;
 use quorate_types::{Type, Value};
 
 /// An expression; see [`quorate_planner::plan::fragment::FragmentOp`].
@@ -39,7 +46,7 @@ pub enum Kernel {
     In(Box<Kernel>, Vec<Kernel>),
     /// IN with constants: the input, the sorted non-NULL constants, and whether one is NULL.
     Member(Box<Kernel>, ColumnVector, bool),
-    Like(Box<Kernel>, LikePattern),
+    Like(Box<Kernel>, Box<LikeKernel>),
     /// Alternating conditions and results, and ELSE.
     Case(Vec<Kernel>, Box<Kernel>),
     Coalesce(Vec<Kernel>),

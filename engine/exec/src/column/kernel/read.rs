@@ -1,12 +1,11 @@
 //! Kernels from the code of a fragment, which may come from another node and be malformed.
 
-use super::Kernel;
+use super::{Kernel, LikeKernel};
 use quorate_function::Function;
 use quorate_function::extension::vector;
 use quorate_planner::plan::CompareOp;
 use quorate_planner::plan::fragment::{FragmentOp, MAX_EXPR_DEPTH, MAX_FRAGMENT_OPS, TypeCode, function_at};
 use quorate_types::arith::ArithOp;
-use quorate_types::like::LikePattern;
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 use std::slice::Iter;
@@ -54,7 +53,7 @@ impl KernelDecoder {
                 Kernel::Compare(op, left, right) => Kernel::Compare(op.negate(), left, right),
                 other => Kernel::Not(Box::new(other)),
             },
-            FragmentOp::And(count) => Kernel::Connect(false, read_kernel_list(count, next)?),
+            FragmentOp::And(count) => Kernel::all_of(read_kernel_list(count, next)?),
             FragmentOp::Or(count) => Kernel::Connect(true, read_kernel_list(count, next)?),
             FragmentOp::IsNull => Kernel::IsNull(next()?),
             FragmentOp::Equal => Kernel::Compare(CompareOp::Eq, next()?, next()?),
@@ -104,9 +103,9 @@ fn call_kernel(function: Function, mut args: Vec<Kernel>, result: Type) -> Kerne
     }
 }
 
-fn like_pattern(kernel: &Kernel, ignore_case: bool) -> Option<LikePattern> {
+fn like_pattern(kernel: &Kernel, ignore_case: bool) -> Option<Box<LikeKernel>> {
     let text = constant_value(kernel)?.as_str().filter(|text| text.len() <= MAX_PATTERN_BYTES)?;
-    LikePattern::new(text, Some('\\'), ignore_case).ok()
+    LikeKernel::new(text, Some('\\'), ignore_case)
 }
 
 fn in_list(input: Box<Kernel>, list: Vec<Kernel>) -> Kernel {

@@ -2,8 +2,8 @@
 
 use super::super::batch::ColumnSource;
 use super::super::vector::{ColumnVector, WordColumn, WordKind, map_rows};
+use super::truths::null_rows;
 use super::{Kernel, words};
-use crate::eval::truth_to_value;
 use quorate_function::extension::vector::QueryVector;
 use quorate_function::regexes::RegexCache;
 use quorate_function::{BuiltinBody, Call, Function, json};
@@ -50,7 +50,7 @@ impl Kernel {
             | Kernel::Compare(..)
             | Kernel::In(..)
             | Kernel::Member(..)
-            | Kernel::Like(..) => self.truth_values(columns, rows)?.into_iter().map(truth_to_value).collect(),
+            | Kernel::Like(..) => self.truths(columns, rows)?.into_column(rows.len()),
         }))
     }
 }
@@ -74,8 +74,9 @@ fn apply_row_by_row(
 }
 
 fn cast_values(input: Cow<'_, ColumnVector>, from: &Type, to: &Type, rows: &[u32]) -> Option<ColumnVector> {
-    if let (ColumnVector::Texts(texts), Type::Text) = (&*input, to) {
-        return Some(ColumnVector::Texts(texts.clone().unpadded()));
+    if let (ColumnVector::Texts(_), Type::Text) = (&*input, to) {
+        let ColumnVector::Texts(texts) = input.into_owned() else { return None };
+        return Some(ColumnVector::Texts(texts.unpadded()));
     }
     words::cast(&input, to).or_else(|| {
         apply_row_by_row(&[input], rows, true, |input, types| cast(&input[0], from, to, CastKind::Explicit, types))
@@ -147,12 +148,8 @@ impl PiecewiseResult {
 fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn ColumnSource, rows: &[u32]) -> Option<ColumnVector> {
     let (mut result, mut open) = (PiecewiseResult::new(columns), rows.to_vec());
     for [condition, value] in branches.as_chunks::<2>().0 {
-        let truths = condition.truth_values(columns, &open)?;
-        let those = |is_chosen: bool| -> Vec<u32> {
-            let rows = open.iter().zip(&truths).filter(|(_, truth)| (**truth == Some(true)) == is_chosen);
-            rows.map(|(row, _)| *row).collect()
-        };
-        let (chosen, rest) = (those(true), those(false));
+        let holds = condition.truths(columns, &open)?.is_true;
+        let (chosen, rest) = (holds.select(&open), (!holds).select(&open));
         result.set(&chosen, &*value.values(columns, &chosen)?);
         open = rest;
     }
@@ -170,7 +167,7 @@ fn coalesce(args: &[Kernel], columns: &dyn ColumnSource, rows: &[u32]) -> Option
     for arg in args {
         let values = arg.values(columns, &open)?;
         result.set(&open, &values);
-        open = open.iter().enumerate().filter(|(at, _)| values.is_null(*at)).map(|(_, row)| *row).collect();
+        open = null_rows(&values).select(&open);
     }
     Some(result.finish(rows))
 }
