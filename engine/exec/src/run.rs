@@ -1,6 +1,7 @@
 //! `PlanRun`: one execution of a program, from its first row to its tag.
 
 use crate::Row;
+use crate::column::ColumnBatch;
 use crate::dml;
 use crate::eval::{Context, CteSpools, Env, nesting, undo_call_effects};
 use crate::operator::{CteSpool, Operator, UndecodedRows, run_init_plans, yield_in_simulation};
@@ -36,6 +37,9 @@ pub struct PlanRun {
     /// Whether it first tries to do without its operators.
     is_point: bool,
     spares_decoding: bool,
+    /// Whether the next step may leave its rows in `batch`.
+    may_leave_batch: bool,
+    batch: Option<Box<ColumnBatch>>,
     changed: u64,
     returned: u64,
 }
@@ -57,6 +61,8 @@ impl PlanRun {
             operator: None,
             started: false,
             spares_decoding: false,
+            may_leave_batch: false,
+            batch: None,
             changed: 0,
             returned: 0,
         }
@@ -77,6 +83,18 @@ impl PlanRun {
         let rows = self.operator.as_mut()?.take_undecoded()?;
         self.returned = rows.count() as u64;
         Some(rows)
+    }
+
+    /// Declares that the caller asks for [`PlanRun::take_batch`] after the next step, which may then return no rows.
+    pub fn allow_batch(&mut self) {
+        // A routine that changes the catalog makes one step return all further rows (`finish`).
+        self.may_leave_batch = self.program.calls == CalledRoutines::None;
+    }
+
+    /// The rows that the last step has left in columns.
+    pub fn take_batch(&mut self) -> Option<UndecodedRows> {
+        self.may_leave_batch = false;
+        Some(UndecodedRows::of_batch(self.program.source.clone()?, self.batch.take()?))
     }
 
     /// Ends the execution, and returns its environment, [cleared](Env::clear) for another.
@@ -200,7 +218,19 @@ impl PlanRun {
                 return Ok(outcome);
             }
         }
-        let PlanRun { program, env, ctes, operator, started, spares_decoding, changed, returned, .. } = self;
+        let PlanRun {
+            program,
+            env,
+            ctes,
+            operator,
+            started,
+            spares_decoding,
+            may_leave_batch,
+            batch,
+            changed,
+            returned,
+            ..
+        } = self;
         let program: &Program = program;
         let mut context = Context { txn, client, env, ctes, program };
         if !*started {
@@ -221,7 +251,15 @@ impl PlanRun {
             }
         }
         let Some(operator) = operator else { return Ok(RunOutcome::Done) };
-        match operator.next(&mut context).await? {
+        let rows = match operator.as_columns() {
+            Some(columns) if std::mem::take(may_leave_batch) => {
+                let rows = box_in_place(|| columns.next_rows_or_batch(batch, &mut context)).await?;
+                *returned += batch.as_ref().map_or(0, |batch| batch.count as u64);
+                rows
+            }
+            _ => operator.next(&mut context).await?,
+        };
+        match rows {
             Some(rows) => {
                 for row in &rows {
                     crate::eval::operands::check_row_size(row)?;

@@ -11,7 +11,7 @@ mod statement_cache;
 
 use super::named::NumberedSql;
 use super::nested::NestedCallDetector;
-use super::outcome::StatementOutcome;
+use super::outcome::{FetchedRows, StatementOutcome};
 use super::params::{self, Arguments, Params};
 use super::row::TextContext;
 use super::statement::StatementSource;
@@ -333,10 +333,18 @@ impl ConnectionState {
         }
     }
 
-    /// The next rows; 0 takes as many as come at once.
-    pub(super) async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<crate::session::Fetch> {
+    /// The next rows, as many as come at once, and whether they are the last.
+    pub(super) async fn fetch(&mut self, execution: &mut Execution) -> Result<(FetchedRows, bool)> {
         self.busy = true;
-        let fetched = self.session.fetch(execution, max_rows).await;
+        let fetched = self.session.compute_batch(execution).await.and_then(|()| {
+            // The rows of a short result borrow the engine's blocks, and are decoded because the caller may keep them long.
+            if !execution.is_over()
+                && let Some(batch) = execution.take_undecoded()
+            {
+                return Ok((FetchedRows::Batch(batch), false));
+            }
+            self.session.fetch_ready(execution, 0).map(|fetch| (FetchedRows::Values(fetch.rows), fetch.done))
+        });
         self.finish_call(fetched)
     }
 
@@ -378,9 +386,9 @@ impl ConnectionState {
     async fn fetch_all(&mut self, mut execution: Execution, outcome: &mut StatementOutcome) -> Result<()> {
         outcome.columns = execution.columns().cloned();
         loop {
-            let fetch = self.fetch(&mut execution, 0).await?;
-            outcome.push(fetch.rows, fetch.done);
-            if fetch.done {
+            let (rows, is_last) = self.fetch(&mut execution).await?;
+            outcome.push(rows, is_last);
+            if is_last {
                 self.describe_outcome(&execution, outcome);
                 return Ok(());
             }

@@ -1,6 +1,6 @@
 //! The whole result of a call, and its rows as Rust values.
 //!
-//! The rows stay stored bytes or SQL values until the statement has ended, for two reasons. An attempt that is repeated must show the caller nothing.
+//! The rows stay stored bytes, columns or SQL values until the statement has ended, for two reasons. An attempt that is repeated must show the caller nothing.
 //! And a future that held the caller's type across a wait would be `Send` only if that type is.
 
 use super::from_row::FromRow;
@@ -11,6 +11,19 @@ use crate::sql::types::Value;
 use quorate_exec::UndecodedRows;
 use std::sync::Arc;
 
+/// Some rows of a result.
+pub(super) enum FetchedRows {
+    Values(Vec<Row>),
+    Batch(UndecodedRows),
+}
+
+/// A batch before the last.
+enum KeptRows {
+    /// The values, row after row. The next batch is built in the memory of their rows.
+    Values(Vec<Value>),
+    Batch(UndecodedRows),
+}
+
 /// Everything that a statement returned.
 #[derive(Default)]
 pub(super) struct StatementOutcome {
@@ -18,8 +31,7 @@ pub(super) struct StatementOutcome {
     pub(super) context: TextContext,
     /// The number of rows that it changed.
     pub(super) affected: u64,
-    /// The values of each batch before the last, row after row. The next batch is built in the memory of their rows.
-    earlier: Vec<Vec<Value>>,
+    earlier: Vec<KeptRows>,
     pub(super) rows: Vec<Row>,
     /// All rows, in place of the others.
     pub(super) undecoded: Option<UndecodedRows>,
@@ -27,7 +39,11 @@ pub(super) struct StatementOutcome {
 
 impl StatementOutcome {
     /// Adds a batch, before the next is fetched or with `is_last`.
-    pub(super) fn push(&mut self, mut rows: Vec<Row>, is_last: bool) {
+    pub(super) fn push(&mut self, rows: FetchedRows, is_last: bool) {
+        let mut rows = match rows {
+            FetchedRows::Values(rows) => rows,
+            FetchedRows::Batch(batch) => return self.earlier.push(KeptRows::Batch(batch)),
+        };
         let width = self.column_count();
         if is_last || width == 0 {
             return self.rows.append(&mut rows);
@@ -37,7 +53,7 @@ impl StatementOutcome {
             debug_assert_eq!(row.len(), width, "a row has one value for each column");
             values.append(&mut row);
         }
-        self.earlier.push(values);
+        self.earlier.push(KeptRows::Values(values));
     }
 
     /// Drops the result. A lone row leaves its room, which the next call hands to the session.
@@ -58,7 +74,11 @@ impl StatementOutcome {
         if let Some(rows) = &self.undecoded {
             return rows.count();
         }
-        self.rows.len() + self.earlier.iter().map(|values| values.len() / self.column_count()).sum::<usize>()
+        let count = |kept: &KeptRows| match kept {
+            KeptRows::Values(values) => values.len() / self.column_count(),
+            KeptRows::Batch(batch) => batch.count(),
+        };
+        self.rows.len() + self.earlier.iter().map(count).sum::<usize>()
     }
 
     /// Reads all rows as `T`.
@@ -87,26 +107,35 @@ impl StatementOutcome {
         self.optional()?.ok_or_else(|| Error::of_kind(ErrorKind::NoRows, "the query returned no rows"))
     }
 
-    fn for_each_row<T: FromRow>(&mut self, mut take: impl FnMut(T)) -> Result<()> {
+    fn for_each_row<T: FromRow, F: FnMut(T)>(&mut self, mut take: F) -> Result<()> {
         let columns = self.columns.as_ref().ok_or_else(no_result_set_error)?;
         let (map, context) = (T::resolve(columns)?, &self.context);
-        if let Some(rows) = &self.undecoded {
+        let read_undecoded = |rows: &UndecodedRows, take: &mut F| {
             let mut reader = rows.reader();
             while reader.advance()? {
                 take(T::from_fields(Fields::undecoded(columns, &reader, context), &map)?);
             }
-            return Ok(());
+            Ok(())
+        };
+        if let Some(rows) = &self.undecoded {
+            return read_undecoded(rows, &mut take);
         }
-        let mut read = |row: &mut Row| T::from_fields(Fields::new(columns, row, context), &map).map(&mut take);
+        let read = |row: &mut Row| T::from_fields(Fields::new(columns, row, context), &map);
         let mut row = Row::new();
-        for mut values in self.earlier.drain(..).map(Vec::into_iter) {
-            while values.len() > 0 {
-                row.clear();
-                row.extend(values.by_ref().take(columns.len()));
-                read(&mut row)?;
+        for kept in self.earlier.drain(..) {
+            match kept {
+                KeptRows::Batch(batch) => read_undecoded(&batch, &mut take)?,
+                KeptRows::Values(values) => {
+                    let mut values = values.into_iter();
+                    while values.len() > 0 {
+                        row.clear();
+                        row.extend(values.by_ref().take(columns.len()));
+                        take(read(&mut row)?);
+                    }
+                }
             }
         }
-        self.rows.iter_mut().try_for_each(read)
+        self.rows.iter_mut().try_for_each(|row| read(row).map(&mut take))
     }
 }
 

@@ -2,11 +2,13 @@
 
 use super::call::ConnectionCall;
 use super::from_row::{ColumnMap, FromRow};
+use super::outcome::FetchedRows;
 use super::row::{Fields, Row, TextContext};
 use crate::error::Result;
 use crate::session::{ColumnDesc, Execution};
 use crate::sql::types::Value;
 use futures::Stream;
+use quorate_exec::UndecodedRows;
 use std::marker::PhantomData;
 use std::pin::pin;
 use std::sync::Arc;
@@ -30,6 +32,8 @@ pub struct Rows<T = Row> {
     map: ColumnMap,
     context: TextContext,
     batch: std::vec::IntoIter<Vec<Value>>,
+    /// Rows in place of `batch`, and the number of the next one.
+    undecoded: Option<(UndecodedRows, usize)>,
     /// `None` once the last row was fetched or the query failed.
     rest: Option<UnfetchedRows>,
     row: PhantomData<fn() -> T>,
@@ -49,6 +53,7 @@ impl<T: FromRow> Rows<T> {
             context,
             map: ColumnMap::default(),
             batch: Vec::new().into_iter(),
+            undecoded: None,
             rest: Some(UnfetchedRows { call, execution }),
             row: PhantomData,
         };
@@ -65,6 +70,15 @@ impl<T: FromRow> Rows<T> {
             if let Some(mut values) = self.batch.next() {
                 return T::from_fields(Fields::new(&self.columns, &mut values, &self.context), &self.map).map(Some);
             }
+            if let Some((rows, next)) = &mut self.undecoded {
+                let mut reader = rows.reader_before(*next);
+                if reader.advance()? {
+                    *next += 1;
+                    return T::from_fields(Fields::undecoded(&self.columns, &reader, &self.context), &self.map)
+                        .map(Some);
+                }
+            }
+            self.undecoded = None;
             if !self.fetch().await? {
                 return Ok(None);
             }
@@ -75,14 +89,17 @@ impl<T: FromRow> Rows<T> {
     async fn fetch(&mut self) -> Result<bool> {
         let Some(rest) = &mut self.rest else { return Ok(false) };
         let mut inner = rest.call.connection.lock().await?;
-        let fetched = rest.call.connection.watch.run(pin!(inner.fetch(&mut rest.execution, 0))).await;
+        let fetched = rest.call.connection.watch.run(pin!(inner.fetch(&mut rest.execution))).await;
         drop(inner);
-        let ended = !matches!(&fetched, Ok(fetch) if !fetch.done);
+        let ended = !matches!(&fetched, Ok((_, false)));
         if ended && let Some(rest) = self.rest.take() {
             drop(rest.execution);
             rest.call.end();
         }
-        self.batch = fetched?.rows.into_iter();
+        match fetched?.0 {
+            FetchedRows::Values(rows) => self.batch = rows.into_iter(),
+            FetchedRows::Batch(batch) => self.undecoded = Some((batch, 0)),
+        }
         Ok(true)
     }
 

@@ -6,7 +6,7 @@ use super::frontend::{WireFormat, WireFormats};
 use super::output::MessageWriter;
 use crate::session::{ColumnDesc, DeclaredTypes, Row, column_type};
 use postgres_protocol::message::backend::DATA_ROW_TAG;
-use quorate_exec::{UndecodedCell, UndecodedRows};
+use quorate_exec::{RowReader, UndecodedCell, UndecodedRows};
 use quorate_net::inline;
 use quorate_storage::invariant;
 use quorate_types::error::Result;
@@ -83,39 +83,76 @@ impl MessageWriter {
         }
     }
 
-    /// Like [`MessageWriter::data_row`], for all rows of a result. They are one page of a scan, which bounds the buffer.
-    pub(super) fn undecoded_rows(
+    /// Like [`MessageWriter::buffer_rows`], from the row `first` on. Returns the number of the next row.
+    pub(super) fn buffer_undecoded(
         &mut self,
         rows: &UndecodedRows,
-        columns: &[ColumnDesc],
-        formats: &WireFormats,
-        ctx: &TypeContext,
-    ) -> Result<()> {
-        let mut reader = rows.reader();
-        while reader.advance()? {
+        first: usize,
+        layout: &RowLayout<'_>,
+    ) -> Result<usize> {
+        let (mut reader, mut next) = (rows.reader_before(first), first);
+        while !self.is_full() && reader.advance()? {
             let at = self.begin_message(DATA_ROW_TAG);
-            self.put_u16(columns.len());
-            let written = columns.iter().enumerate().try_for_each(|(index, column)| {
-                match reader.cell(index)? {
-                    UndecodedCell::Text(text) => self.put_length_prefixed(text),
-                    UndecodedCell::Value(value) => {
-                        self.value(&value, &column_type(column, &None, index), formats.get(index), ctx)
-                    }
-                }
-                self.take_row_error()
-            });
+            self.put_u16(layout.columns.len());
+            let written = (0..layout.columns.len()).try_for_each(|index| self.cell(&reader, index, layout));
             self.finish(at);
             if self.needs_charge() {
                 self.check_memory();
             }
             written.and(self.take_row_error()).inspect_err(|_| self.discard_row(at - 1))?;
+            next += 1;
         }
-        Ok(())
+        Ok(next)
+    }
+
+    /// Like [`MessageWriter::send_batch`]. Undecoded rows are too few bytes to need a charge.
+    #[crate::boxed]
+    pub(super) async fn send_undecoded(
+        &mut self,
+        rows: &UndecodedRows,
+        buffered: usize,
+        layout: &RowLayout<'_>,
+    ) -> ConnectionResult<Result<()>> {
+        let mut next = buffered;
+        while self.is_full() {
+            match self.flush_buffered_rows().await?.and_then(|()| self.buffer_undecoded(rows, next, layout)) {
+                Ok(buffered) => next = buffered,
+                Err(error) => return Ok(Err(error)),
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    /// Writes a cell of the row at which `reader` stands.
+    #[inline]
+    fn cell(&mut self, reader: &RowReader<'_>, index: usize, layout: &RowLayout<'_>) -> Result<()> {
+        // Strings are the same in both formats.
+        if self.encoding == Encoding::Utf8
+            && let Some((bytes, blanks)) = reader.padded_string(index)
+        {
+            self.buffer.extend_from_slice(&((bytes.len() + blanks) as u32).to_be_bytes());
+            self.buffer.extend_from_slice(bytes);
+            self.buffer.resize(self.buffer.len() + blanks, b' ');
+            return Ok(());
+        }
+        match reader.cell(index)? {
+            UndecodedCell::Text(text) => self.put_length_prefixed(text),
+            UndecodedCell::Value(value) => {
+                let ty = column_type(&layout.columns[index], layout.declared, index);
+                self.value(&value, &ty, layout.formats.get(index), layout.context);
+            }
+        }
+        self.take_row_error()
     }
 
     /// Writes a value, preceded by its length.
     pub(super) fn value(&mut self, value: &Value, ty: &Type, format: WireFormat, ctx: &TypeContext) {
         match format {
+            _ if let (Value::Text(text), Type::Text | Type::Varchar(_)) | (Value::Bpchar(text), Type::Char(_)) =
+                (value, ty) =>
+            {
+                self.put_length_prefixed(text)
+            }
             WireFormat::Binary => {
                 if let Err(error) = self.encoding.encode_binary(value, ty, &mut self.buffer) {
                     self.row_error = Some(error);

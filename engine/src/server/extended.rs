@@ -392,20 +392,33 @@ impl ClientConnection {
         let Some(columns) = execution.columns().cloned() else { return Ok(Ok((0, true))) };
         let own = rows.statement.rows_need_context.then(|| self.session.type_context());
         self.plain.style = self.session.text_style();
-        if rows.max_rows == 0
-            && let Some(all) = execution.take_undecoded()
-        {
-            let context = own.as_ref().unwrap_or(&self.plain);
-            let mut written = self.output.undecoded_rows(&all, &columns, rows.formats, context);
-            if written.is_ok() && self.output.is_full() {
-                written = self.output.flush_buffered_rows().await?;
-            }
-            return Ok(written.map(|()| (all.count(), true)));
-        }
         let mut sent = 0;
         loop {
+            // Without a limit, the rows go out batch by batch, in the form in which they come.
+            let takes_batch = rows.max_rows == 0 && !execution.is_cursor();
+            if takes_batch
+                && !execution.is_over()
+                && let Err(error) = Box::pin(self.compute_batch(execution)).await
+            {
+                return Ok(Err(error));
+            }
+            if takes_batch && let Some(batch) = execution.take_undecoded() {
+                let context = own.as_ref().unwrap_or(&self.plain);
+                let layout = RowLayout { columns: &columns, declared: &None, formats: rows.formats, context };
+                let written = match self.output.buffer_undecoded(&batch, 0, &layout) {
+                    Ok(buffered) if self.output.is_full() => {
+                        self.output.send_undecoded(&batch, buffered, &layout).await?
+                    }
+                    buffered => buffered.map(drop),
+                };
+                sent += batch.count();
+                if written.is_err() || execution.is_over() {
+                    return Ok(written.map(|()| (sent, true)));
+                }
+                continue;
+            }
             let wanted = if rows.max_rows == 0 { BATCH_ROWS } else { (rows.max_rows - sent).min(BATCH_ROWS) };
-            let fetched = match execution.is_over() {
+            let fetched = match takes_batch || execution.is_over() {
                 true => self.session.fetch_ready(execution, wanted),
                 false => Box::pin(self.fetch(execution, wanted)).await,
             };
@@ -430,6 +443,11 @@ impl ClientConnection {
                 return Ok(Ok((sent, fetch.done)));
             }
         }
+    }
+
+    async fn compute_batch(&mut self, execution: &mut Execution) -> Result<()> {
+        self.session.sync_stream_deadline(execution);
+        self.input.run_cancelling_on_disconnect(&self.seat, self.session.compute_batch(execution)).await
     }
 
     async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch> {

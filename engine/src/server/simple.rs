@@ -187,9 +187,10 @@ impl ResultSink for MessageSink<'_> {
 
     async fn undecoded_rows(&mut self, rows: UndecodedRows) -> Result<(), Error> {
         let columns = self.columns.as_ref().ok_or_else(|| Error::internal("rows came before their columns"))?;
-        self.output.undecoded_rows(&rows, columns, &ALL_TEXT_FORMATS, &self.context)?;
+        let layout = RowLayout { columns, declared: &None, formats: &ALL_TEXT_FORMATS, context: &self.context };
+        let buffered = self.output.buffer_undecoded(&rows, 0, &layout)?;
         if self.output.is_full() {
-            let flow = self.output.flush_buffered_rows().await;
+            let flow = self.output.send_undecoded(&rows, buffered, &layout).await;
             self.check(flow)??;
         }
         Ok(())

@@ -94,7 +94,7 @@ pub trait ResultSink: Send {
     async fn columns(&mut self, columns: &Arc<[ColumnDesc]>, context: &TypeContext) -> Result<(), Error>;
     /// Rows of the current result. May wait for a slow client; nothing is latched meanwhile.
     async fn rows(&mut self, rows: Vec<Row>) -> Result<(), Error>;
-    /// All rows of the current result, in their stored form. For the listener only.
+    /// Rows of the current result that are no values yet. For the listener only.
     #[doc(hidden)]
     async fn undecoded_rows(&mut self, rows: quorate_exec::UndecodedRows) -> Result<(), Error> {
         self.rows(rows.decode()?).await

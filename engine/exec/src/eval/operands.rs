@@ -9,7 +9,7 @@ use quorate_types::error::Result;
 use std::cell::{Cell, RefCell};
 
 /// Smaller operands are not charged: their total is bounded by the length of the statement.
-const MIN_CHARGED_BYTES: usize = 1 << 10;
+pub(crate) const MIN_CHARGED_BYTES: usize = 1 << 10;
 
 #[derive(Default)]
 pub(crate) struct OperandMemory {

@@ -246,6 +246,11 @@ impl Operator {
         if let RowOperatorState::Scan(scan) = &mut self.state { scan.take_undecoded() } else { None }
     }
 
+    /// The operator as one that runs in columns, if it does.
+    pub fn as_columns(&mut self) -> Option<&mut ColumnOperator> {
+        if let RowOperatorState::Columns(operator) = &mut self.state { Some(operator) } else { None }
+    }
+
     /// All remaining rows, charged to `memory`.
     pub async fn collect_into(&mut self, memory: &mut MemoryCharge, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let mut rows = Vec::new();

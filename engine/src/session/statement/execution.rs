@@ -49,7 +49,7 @@ pub struct Execution {
     pub(crate) declared: DeclaredTypes,
     tag: CommandTag,
     ready: VecDeque<Row>,
-    /// All rows, in place of `ready`, until the first fetch.
+    /// The next rows, in place of `ready`.
     undecoded: Option<UndecodedRows>,
     /// Memory for `ready`, where that holds more than one batch.
     memory: Option<Box<MemoryCharge>>,
@@ -96,7 +96,7 @@ impl Execution {
         Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, cursor: Some(Box::new(rows)), ..execution }
     }
 
-    /// Takes all rows, if they are still in their stored form. No fetch is needed then.
+    /// Takes the next rows, if they are undecoded. If the execution [is over](Execution::is_over), they are the last.
     pub(crate) fn take_undecoded(&mut self) -> Option<UndecodedRows> {
         self.undecoded.take()
     }
@@ -104,6 +104,11 @@ impl Execution {
     /// Whether the session has nothing left to do for it.
     pub(crate) fn is_over(&self) -> bool {
         self.stream.is_none() && self.copy_in.is_none()
+    }
+
+    /// Whether its query was opened as a cursor, which computes only the rows that are asked for.
+    pub(crate) fn is_cursor(&self) -> bool {
+        self.cursor.is_some()
     }
 
     /// Whether it holds a charge for the rows that were last fetched.
@@ -377,22 +382,39 @@ impl Session {
 
     /// The next rows, at most `max_rows` (0: as many as come in one batch).
     pub async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch, Error> {
-        let wanted = if max_rows == 0 { 1 } else { max_rows };
-        if let Some(stream) = execution.stream {
-            execution.memory = None;
-            if execution.cursor.is_some() {
-                self.hint_fetch_count(stream, wanted.saturating_sub(execution.ready.len()));
-            }
-            while execution.ready.len() < wanted && execution.stream.is_some() {
-                self.fetch_more(execution)
-                    .await
-                    .inspect_err(|error| self.end_stream_measurement(stream, Err(error)))?;
-            }
-            if execution.stream.is_none() || max_rows > 0 {
-                self.end_stream_measurement(stream, Ok(execution.tag.rows.unwrap_or(0)));
-            }
-        }
+        self.compute_rows(execution, max_rows, false).await?;
         self.fetch_ready(execution, max_rows)
+    }
+
+    /// Computes the next batch, unless one is ready. The caller takes it by [`Execution::take_undecoded`], or else by
+    /// [`Session::fetch_ready`].
+    pub(crate) async fn compute_batch(&mut self, execution: &mut Execution) -> Result<(), Error> {
+        // Cursors and named types need the values.
+        let allows_batch = execution.cursor.is_none() && execution.declared.is_none();
+        self.compute_rows(execution, 0, allows_batch).await
+    }
+
+    async fn compute_rows(
+        &mut self,
+        execution: &mut Execution,
+        max_rows: usize,
+        allows_batch: bool,
+    ) -> Result<(), Error> {
+        let Some(stream) = execution.stream else { return Ok(()) };
+        let wanted = max_rows.max(1);
+        execution.memory = None;
+        if execution.cursor.is_some() {
+            self.hint_fetch_count(stream, wanted.saturating_sub(execution.ready.len()));
+        }
+        while execution.ready.len() < wanted && execution.stream.is_some() && execution.undecoded.is_none() {
+            self.fetch_more(execution, allows_batch)
+                .await
+                .inspect_err(|error| self.end_stream_measurement(stream, Err(error)))?;
+        }
+        if execution.stream.is_none() || max_rows > 0 {
+            self.end_stream_measurement(stream, Ok(execution.tag.rows.unwrap_or(0)));
+        }
+        Ok(())
     }
 
     /// Like `fetch`, of the rows that are already computed. For an execution that [is over](Execution::is_over) these are all.
@@ -423,12 +445,15 @@ impl Session {
     }
 
     #[crate::boxed]
-    async fn fetch_more(&mut self, execution: &mut Execution) -> Result<(), Error> {
+    async fn fetch_more(&mut self, execution: &mut Execution, allows_batch: bool) -> Result<(), Error> {
         let Some(number) = execution.stream else { return Ok(()) };
         let Some(mut stream) = self.take_stream(number) else {
             execution.stream = None;
             return Err(Error::new(SqlState::INVALID_CURSOR_NAME, "portal does not exist: its transaction has ended"));
         };
+        if allows_batch {
+            stream.run.allow_batch();
+        }
         let next = self.next_rows(&mut stream).await.and_then(|next| {
             if let (RunOutcome::Rows(rows), false) = (&next, execution.ready.is_empty()) {
                 execution
@@ -440,6 +465,7 @@ impl Session {
         });
         match next {
             Ok(RunOutcome::Rows(rows)) => {
+                execution.undecoded = stream.run.take_batch();
                 execution.ready.extend(rows);
                 execution.tag = tag_of(&stream.run);
                 self.put_stream(number, stream);

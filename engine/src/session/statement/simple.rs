@@ -187,11 +187,12 @@ impl Session {
             let context = self.type_context();
             sink.declare(execution.declared.as_ref());
             sink.columns(&columns, &context).await?;
-            if let Some(rows) = execution.take_undecoded() {
-                sink.undecoded_rows(rows).await?;
-            }
             loop {
-                let fetch = self.fetch(&mut execution, 0).await?;
+                self.compute_batch(&mut execution).await?;
+                if let Some(rows) = execution.take_undecoded() {
+                    sink.undecoded_rows(rows).await?;
+                }
+                let fetch = self.fetch_ready(&mut execution, 0)?;
                 if !fetch.rows.is_empty() {
                     sink.rows(fetch.rows).await?;
                 }

@@ -9,6 +9,7 @@ use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
 mod admission;
 mod apply;
+mod batches;
 mod client;
 mod copy;
 mod deadline;

@@ -8,6 +8,7 @@
 //!   aggregate/       GROUP BY, grouping sets and DISTINCT
 //!   sort.rs          ORDER BY and top N
 //!   ranks.rs         windows that only number and rank their rows
+//!   client.rs        the last batches, which a client may read without rows
 //! ```
 //! An operator is told which of its columns are needed, and leaves the others NULL. Joins, aggregations and sorts first
 //! read an input to its end. If that does not fit into memory, they have returned no row yet: they free everything, and
@@ -15,6 +16,7 @@
 
 mod aggregate;
 mod append;
+mod client;
 mod join;
 mod ranks;
 mod rowwise;
@@ -153,6 +155,15 @@ impl ColumnOperator {
     /// The next rows; `None` at the end.
     pub async fn next_rows(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         Ok(self.advance(ColumnDemand::Rows, context).await?.map(Chunk::into_rows))
+    }
+
+    /// Like [`Self::next_rows`], but first drops the chunks that lie within `skip` rows, and counts that down.
+    pub async fn next_rows_after(&mut self, skip: &mut u64, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        while let Some(chunk) = self.next(ColumnDemand::Rows, context).await? {
+            let Some(rest) = skip.checked_sub(chunk.count() as u64) else { return Ok(Some(chunk.into_rows())) };
+            *skip = rest;
+        }
+        Ok(None)
     }
 
     /// The next chunk for another column operator, which passes the same `demand` each time. The demand is meant for a

@@ -1,11 +1,11 @@
-//! A short result that stays in its stored form until the caller reads it, so that each value goes straight into the caller's type or
-//! the wire's buffer.
+//! Rows that become no values until the caller reads them, so that each cell goes straight into the caller's type or the wire's buffer.
 //!
-//! It serves a query that is one scan without a filter or a lock, and whose first page is its last. The rows borrow the engine's
-//! blocks, so a caller that keeps them decodes them first.
+//! A query that is one scan without a filter or a lock, and whose first page is its last, leaves its rows in their stored form. They
+//! borrow the engine's blocks, so a caller that keeps them decodes them first. A long query leaves them in column batches.
 
 use super::ScanOperator;
 use crate::Row;
+use crate::column::{ColumnBatch, ColumnVector};
 use crate::keys::ScanLayout;
 use crate::program::{ProgramNode, ProgramOp};
 use bytes::Bytes;
@@ -18,6 +18,8 @@ use std::sync::Arc;
 
 /// The number of columns up to which a reader allocates nothing.
 const MAX_INLINE_COLUMNS: usize = 16;
+/// A stored `char(n)` with more blanks is read as a value, which tests their number for damage.
+const MAX_LENT_PADDING: u64 = 1_024;
 
 /// Whether the values of a scan's rows come out as they are stored.
 fn can_return_undecoded(scan: &Scan, layout: &ScanLayout) -> bool {
@@ -52,11 +54,18 @@ impl ScanOperator {
     }
 }
 
-/// All rows of a result, none of which has large values.
+/// Rows of a result, none of which has large values.
 #[derive(Debug)]
 pub struct UndecodedRows {
-    scan: Arc<ProgramNode>,
-    rows: Vec<Bytes>,
+    source: Arc<ProgramNode>,
+    form: RowsForm,
+}
+
+#[derive(Debug)]
+enum RowsForm {
+    /// The rows of the scan that is the source.
+    Stored(Vec<Bytes>),
+    Batch(Box<ColumnBatch>),
 }
 
 /// One value of a row.
@@ -78,43 +87,113 @@ impl From<UndecodedCell<'_>> for Value {
 
 impl UndecodedRows {
     pub(super) fn new(scan: Arc<ProgramNode>, rows: Vec<Bytes>) -> UndecodedRows {
-        UndecodedRows { scan, rows }
+        UndecodedRows { source: scan, form: RowsForm::Stored(rows) }
+    }
+
+    pub(crate) fn of_batch(source: Arc<ProgramNode>, batch: Box<ColumnBatch>) -> UndecodedRows {
+        UndecodedRows { source, form: RowsForm::Batch(batch) }
     }
 
     pub fn count(&self) -> usize {
-        self.rows.len()
+        match &self.form {
+            RowsForm::Stored(rows) => rows.len(),
+            RowsForm::Batch(batch) => batch.count,
+        }
     }
 
     fn layout(&self) -> &ScanLayout {
-        let ProgramOp::Scan(_, layout) = &self.scan.step else { unreachable!("only a scan leaves rows undecoded") };
+        let ProgramOp::Scan(_, layout) = &self.source.step else { unreachable!("only a scan leaves stored rows") };
         layout
     }
 
     /// The rows as SQL values; XX001 if one is damaged.
     pub fn decode(&self) -> Result<Vec<Row>> {
-        self.rows.iter().map(|row| self.layout().decode_row(row)).collect()
+        match &self.form {
+            RowsForm::Stored(rows) => rows.iter().map(|row| self.layout().decode_row(row)).collect(),
+            RowsForm::Batch(batch) => Ok(batch.to_rows()),
+        }
     }
 
     /// A reader that stands before the first row.
     pub fn reader(&self) -> RowReader<'_> {
-        let layout = self.layout();
-        let mut ranks = smallvec![0; layout.width];
-        for (rank, (_, slot, _)) in layout.row_columns.iter().enumerate() {
-            ranks[*slot] = rank;
-        }
-        RowReader {
-            layout,
-            rest: self.rows.iter(),
-            row: &[],
-            fields: smallvec![FieldLocation::ABSENT; layout.width],
-            ranks,
-        }
+        self.reader_before(0)
+    }
+
+    /// A reader that stands before the row with this number.
+    pub fn reader_before(&self, first: usize) -> RowReader<'_> {
+        RowReader(match &self.form {
+            RowsForm::Stored(rows) => {
+                Cursor::Stored(StoredCursor::new(self.layout(), rows.get(first..).unwrap_or_default()))
+            }
+            RowsForm::Batch(batch) => Cursor::Batch { batch, types: &self.source.types, next: first },
+        })
     }
 }
 
 /// A cursor over [`UndecodedRows`].
 #[derive(Debug)]
-pub struct RowReader<'r> {
+pub struct RowReader<'r>(Cursor<'r>);
+
+#[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "a short result must not allocate")]
+enum Cursor<'r> {
+    Stored(StoredCursor<'r>),
+    Batch { batch: &'r ColumnBatch, types: &'r [Type], next: usize },
+}
+
+impl<'r> RowReader<'r> {
+    /// Moves to the next row, and returns whether there is one; XX001 if it is damaged.
+    #[inline]
+    pub fn advance(&mut self) -> Result<bool> {
+        match &mut self.0 {
+            Cursor::Stored(cursor) => cursor.advance(),
+            Cursor::Batch { batch, next, .. } => {
+                *next += 1;
+                Ok(*next <= batch.count)
+            }
+        }
+    }
+
+    /// The value of the present row in a column of the result; XX001 if it is damaged.
+    #[inline]
+    pub fn cell(&self, slot: usize) -> Result<UndecodedCell<'r>> {
+        let (column, ty, row) = match self.0 {
+            Cursor::Stored(ref cursor) => return cursor.cell(slot),
+            Cursor::Batch { batch, types, next } => (&batch.columns[slot], &types[slot], next - 1),
+        };
+        Ok(match column {
+            ColumnVector::Words(words) if !words.nulls.contains(row) => {
+                UndecodedCell::Value(words.kind.value(words.words[row]))
+            }
+            ColumnVector::Texts(texts) if is_text(ty) && !texts.is_padded() && !texts.nulls.contains(row) => {
+                UndecodedCell::Text(texts.trimmed(row))
+            }
+            _ => UndecodedCell::Value(column.value(row).into_owned()),
+        })
+    }
+
+    /// The UTF-8 of a `text`, `varchar` or `char(n)`, and the number of blanks that follow it. `None` leaves the value to
+    /// [`RowReader::cell`].
+    #[inline]
+    pub fn padded_string(&self, slot: usize) -> Option<(&'r [u8], usize)> {
+        match self.0 {
+            Cursor::Stored(ref cursor) => cursor.padded_string(slot),
+            Cursor::Batch { batch, types, next } => {
+                let (ColumnVector::Texts(texts), row) = (&batch.columns[slot], next - 1) else { return None };
+                let is_string = is_text(&types[slot]) || matches!(types[slot], Type::Char(_));
+                (is_string && !texts.nulls.contains(row)).then(|| (texts.bytes(row), texts.padding(row)))
+            }
+        }
+    }
+}
+
+#[inline]
+fn is_text(ty: &Type) -> bool {
+    matches!(ty, Type::Text | Type::Varchar(_))
+}
+
+#[derive(Debug)]
+struct StoredCursor<'r> {
     layout: &'r ScanLayout,
     rest: std::slice::Iter<'r, Bytes>,
     row: &'r [u8],
@@ -124,9 +203,22 @@ pub struct RowReader<'r> {
     ranks: SmallVec<[usize; MAX_INLINE_COLUMNS]>,
 }
 
-impl<'r> RowReader<'r> {
-    /// Moves to the next row, and returns whether there is one; XX001 if it is damaged.
-    pub fn advance(&mut self) -> Result<bool> {
+impl<'r> StoredCursor<'r> {
+    fn new(layout: &'r ScanLayout, rows: &'r [Bytes]) -> StoredCursor<'r> {
+        let mut ranks = smallvec![0; layout.width];
+        for (rank, (_, slot, _)) in layout.row_columns.iter().enumerate() {
+            ranks[*slot] = rank;
+        }
+        StoredCursor {
+            layout,
+            rest: rows.iter(),
+            row: &[],
+            fields: smallvec![FieldLocation::ABSENT; layout.width],
+            ranks,
+        }
+    }
+
+    fn advance(&mut self) -> Result<bool> {
         let Some(row) = self.rest.next() else { return Ok(false) };
         self.row = row;
         self.fields.fill(FieldLocation::ABSENT);
@@ -135,21 +227,36 @@ impl<'r> RowReader<'r> {
         Ok(true)
     }
 
-    /// The value of the present row in a column of the result; XX001 if it is damaged.
     #[inline]
-    pub fn cell(&self, slot: usize) -> Result<UndecodedCell<'r>> {
+    fn field(&self, slot: usize) -> (FieldLocation, &'r Type) {
         let rank = self.ranks[slot];
-        let (field, (.., ty)) = (self.fields[rank], &self.layout.row_columns[rank]);
+        (self.fields[rank], &self.layout.row_columns[rank].2)
+    }
+
+    #[inline]
+    fn cell(&self, slot: usize) -> Result<UndecodedCell<'r>> {
+        let (field, ty) = self.field(slot);
         if field == FieldLocation::ABSENT {
             let default = self.layout.defaults.iter().find(|(own, _)| *own == slot);
             return Ok(UndecodedCell::Value(default.map_or(Value::Null, |(_, value)| value.clone())));
         }
         match field.bytes(self.row) {
-            Some(bytes) if matches!(ty, Type::Text | Type::Varchar(_)) => {
+            Some(bytes) if is_text(ty) => {
                 std::str::from_utf8(bytes).map(UndecodedCell::Text).map_err(|_| corrupt_row_error())
             }
             _ => field.value(self.row, ty).map(UndecodedCell::Value),
         }
+    }
+
+    #[inline]
+    fn padded_string(&self, slot: usize) -> Option<(&'r [u8], usize)> {
+        let (bytes, blanks) = match self.field(slot) {
+            (field, Type::Char(_)) => field.padded(self.row).filter(|(_, blanks)| *blanks <= MAX_LENT_PADDING)?,
+            (field, ty) if is_text(ty) => (field.bytes(self.row)?, 0),
+            _ => return None,
+        };
+        // ASCII is far cheaper to recognize than UTF-8.
+        bytes.is_ascii().then_some((bytes, blanks as usize))
     }
 }
 
