@@ -17,6 +17,8 @@ use quorate_types::{Value, interrupt};
 use std::sync::Arc;
 
 const MEMORY_CHARGE_LABEL: &str = "distinct rows";
+/// Growing the table hashes all its rows again, so it begins with room for its first batch, up to so many rows.
+const MAX_RESERVED_ROWS: usize = 256;
 /// Tags the number that is stored with a spilled row: with this bit it is a count, without it the row's position.
 const SPILLED_COUNT_FLAG: u64 = 1;
 
@@ -163,7 +165,10 @@ impl SetOperator {
     }
 
     fn rows_to_emit(&mut self, rule: SetOpRule, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
-        let mut passed = Vec::new();
+        let mut passed = Vec::with_capacity(batch.len());
+        if self.seen.is_empty() {
+            self.seen.reserve(batch.len().min(MAX_RESERVED_ROWS));
+        }
         for row in batch {
             let mut new = 0;
             if self.is_full() {

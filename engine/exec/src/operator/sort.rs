@@ -4,12 +4,13 @@
 use super::presorted::PresortedInput;
 use super::{BATCH_ROWS, Operator};
 use crate::Row;
+use crate::column::vector::WordKind;
 use crate::eval::Context;
 use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
 use quorate_net::runtime::box_in_place;
-use quorate_planner::plan::SortKey;
+use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -18,6 +19,8 @@ use std::sync::Arc;
 
 /// Rows that are sorted at a time; longer lists are merged from such runs.
 const ROWS_PER_SORT_RUN: usize = 4_096;
+/// Fewer rows are compared too rarely to pay for abbreviated keys.
+const MIN_ABBREVIATED_ROWS: usize = 16;
 /// Bytes of a row besides its values and keys: both are listed, and a merge copies the list.
 pub const SORT_ROW_OVERHEAD: usize = 3 * LIST_ROW_OVERHEAD;
 
@@ -97,9 +100,13 @@ async fn sort(
 ) -> Result<SortOutput> {
     let (mut memory, mut rows) = (context.new_memory_charge("a sort"), Vec::<KeyedRow>::new());
     while let Some(batch) = input.next(context).await? {
+        rows.reserve(batch.len());
         let mut batch = batch.into_iter();
         while let Some(row) = batch.next() {
-            let values = key_values(keys, &row, context).await?;
+            let values = match column_values(keys, &row) {
+                Some(values) => values,
+                None => key_values(keys, &row, context).await?,
+            };
             memory.charge(values.iter().chain(&row), SORT_ROW_OVERHEAD)?;
             rows.push((values, row));
             if rows.len() > limit.saturating_mul(2) && (rows.len() > BATCH_ROWS || memory.must_spill()) {
@@ -153,11 +160,18 @@ pub(super) async fn key_values(keys: &[SortKey], row: &[Value], context: &mut Co
     Ok(values)
 }
 
+/// Like [`key_values`], if all keys are plain columns.
+fn column_values(keys: &[SortKey], row: &[Value]) -> Option<Vec<Value>> {
+    let column = |key: &SortKey| if let Expr::Column { slot, .. } = key.expr { row.get(slot) } else { None };
+    keys.iter()
+        .all(|key| column(key).is_some())
+        .then(|| keys.iter().map(|key| column(key).cloned().unwrap_or_default()).collect())
+}
+
 /// Sorts the list by `keys`, stably. Yields to other tasks regularly.
 pub async fn sort_by_keys<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -> Result<Vec<(Vec<Value>, T)>> {
     if list.len() <= ROWS_PER_SORT_RUN {
-        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-        list.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
+        sort_run(&mut list, keys);
         interrupt::spend_and_yield(list.len()).await?;
         return Ok(list);
     }
@@ -168,8 +182,7 @@ pub async fn sort_by_keys<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortK
         if run.is_empty() {
             break;
         }
-        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-        run.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
+        sort_run(&mut run, keys);
         interrupt::spend_and_yield(run.len()).await?;
         runs.push(run);
     }
@@ -185,6 +198,61 @@ pub async fn sort_by_keys<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortK
         runs = longer;
     }
     Ok(runs.pop().unwrap_or_default())
+}
+
+/// Sorts stably. Where it can, it sorts abbreviated keys, and compares values only if those tie.
+fn sort_run<T>(run: &mut [(Vec<Value>, T)], keys: &[SortKey]) {
+    let key = keys.first().filter(|_| run.len() >= MIN_ABBREVIATED_ROWS);
+    let Some(mut order) = key.and_then(|key| abbreviate_all(key, &mut run.iter().map(|(values, _)| &values[0]))) else {
+        #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+        return run.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
+    };
+    #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+    order.sort_by(|left, right| left.0.cmp(&right.0).then_with(|| compare_keys(keys, &run[left.1].0, &run[right.1].0)));
+    // The rows move along the cycles of the permutation. A place that has its row points to itself.
+    for start in 0..run.len() {
+        let mut place = start;
+        loop {
+            let from = std::mem::replace(&mut order[place].1, place);
+            if from == start {
+                break;
+            }
+            run.swap(place, from);
+            place = from;
+        }
+    }
+}
+
+/// For each value, its position and a word that never orders against it. `None` unless all are strings, or words of one kind.
+fn abbreviate_all(key: &SortKey, values: &mut dyn ExactSizeIterator<Item = &Value>) -> Option<Vec<(i64, usize)>> {
+    let (mut order, mut first_kind) = (Vec::with_capacity(values.len()), None);
+    for (position, value) in values.enumerate() {
+        if value.is_null() {
+            order.push((if key.nulls_first { i64::MIN } else { i64::MAX }, position));
+            continue;
+        }
+        let (kind, word) = match value {
+            Value::Text(text) => (None, abbreviate_string(text)),
+            // A `citext` ends with a zero byte, and is not compared by all its bytes.
+            Value::Bpchar(text) if !text.ends_with('\0') => (None, abbreviate_string(text.trim_end_matches(' '))),
+            _ => WordKind::of(value)
+                .filter(|(kind, _)| *kind != WordKind::Float8)
+                .map(|(kind, word)| (Some(kind), word))?,
+        };
+        if *first_kind.get_or_insert(kind) != kind {
+            return None;
+        }
+        order.push((if key.descending { !word } else { word }, position));
+    }
+    Some(order)
+}
+
+/// The first eight bytes, as a signed word.
+fn abbreviate_string(text: &str) -> i64 {
+    let bytes = text.as_bytes();
+    let head =
+        bytes.first_chunk().copied().unwrap_or_else(|| std::array::from_fn(|at| bytes.get(at).copied().unwrap_or(0)));
+    i64::from_be_bytes(head) ^ i64::MIN
 }
 
 async fn merge_runs<T: Send>(

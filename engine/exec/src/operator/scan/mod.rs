@@ -363,6 +363,14 @@ impl ScanOperator {
         // The filter may call the routine that this scan is in, while the page is held both raw and decoded.
         let bytes = || entries.as_slice().iter().map(|(_, value)| value.len()).sum::<usize>();
         let _page = if context.env.may_recurse() { Some(ValueBudget::of(2 * bytes())?) } else { None };
+        if layout.is_primary && scan.filter.is_none() && scan.lock.is_none() {
+            // Nothing here can wait, so the rows need no future each.
+            let mut rows = Vec::with_capacity(entries.len());
+            for (_, value) in std::mem::take(entries) {
+                rows.push(layout.parse_lazy_documents(layout.decode_lazily(&value)?)?);
+            }
+            return Ok(rows);
+        }
         if !locks_rows(scan, context) || scan.filter.is_none() {
             #[expect(clippy::filter_map_identity, reason = "unlike `flatten`, it collects in place")]
             let rows = entry_rows(scan, layout, entries, context).await?.into_iter().filter_map(|row| row).collect();
