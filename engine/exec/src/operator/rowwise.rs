@@ -5,7 +5,7 @@ use super::{Operator, compare_keys, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
 use crate::program::{ProgramNode, ProgramOp};
-
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{Expr, SortKey};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
@@ -167,7 +167,12 @@ impl LimitOperator {
             }
         };
         while *left > 0 {
-            let Some(mut batch) = self.input.next(context).await? else { return Ok(None) };
+            // Batches that are skipped whole need not become rows.
+            let batch = match self.input.as_columns().filter(|_| offset.is_some() && ties.is_empty()) {
+                Some(columns) => box_in_place(|| columns.next_rows_after(skip, context)).await?,
+                None => self.input.next(context).await?,
+            };
+            let Some(mut batch) = batch else { return Ok(None) };
             let skipped = (*skip).min(batch.len() as u64);
             batch.drain(..skipped as usize);
             *skip -= skipped;

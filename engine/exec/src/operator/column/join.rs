@@ -191,7 +191,7 @@ impl ColumnarHashJoin {
                 if let Some(batch) = std::mem::take(&mut self.probe).rows.select(needed, &rows) {
                     return Ok(Some(batch));
                 }
-            } else if self.hashed.has_unique_keys() && plan.filter.is_none() && !plan.emits_unmatched_right() {
+            } else if self.hashed.has_unique_keys() && plan.filter.is_none() {
                 if let Some(batch) = self.join_with_unique_keys(&plan, needed) {
                     return Ok(Some(batch));
                 }
@@ -262,6 +262,12 @@ impl ColumnarHashJoin {
             let lefts = rows_with_candidate(&rights, true);
             rights = lefts.iter().map(|left| rights[*left as usize]).collect();
             pairs = pairs.select(of_left, &lefts)?;
+        }
+        if plan.emits_unmatched_right() {
+            rights
+                .iter()
+                .filter(|right| **right != NO_ROW)
+                .for_each(|right| self.hashed.matched[*right as usize] = true);
         }
         pairs.columns.extend(self.hashed.rows.gather(of_right, &rights).columns);
         Some(pairs)
