@@ -121,6 +121,10 @@ impl NullMask {
         self.0[row] = true;
     }
 
+    pub fn rows(&self) -> impl Iterator<Item = usize> {
+        self.0.iter().enumerate().filter_map(|(row, is_null)| is_null.then_some(row))
+    }
+
     /// For each row up to the last NULL, whether it is one.
     pub fn flags(&self) -> &[bool] {
         &self.0
