@@ -1,8 +1,57 @@
-//! Cursors for two kinds of scans. Long ascending scans return borrowed pairs, so that a pair costs no allocation and
-//! no reference count. Scans of many short spans share one cursor, so that a span costs no search from the top.
+//! Cursors for two kinds of scans. Long ascending scans return borrowed runs of rows, so that a row costs no
+//! comparison and no reference count. Scans of many short spans share one cursor, so that a span costs no search
+//! from the top.
 
-use super::{Engine, Pair, Pairs};
+use super::{Engine, Pair, Pairs, Segment};
 use crate::{Error, Span};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The next entries of a cursor. Several come at once only if they are rows without large values, and have IDs
+/// below the `needed_from` with which the cursor was opened.
+pub enum Run<'a> {
+    /// A key and its value.
+    Pair(&'a [u8], &'a [u8]),
+    /// Rows without their keys and IDs.
+    Rows {
+        /// The bytes in which they lie.
+        block: &'a [u8],
+        /// Where each of them lies.
+        rows: &'a [Range<usize>],
+        /// The key of the last one.
+        last_key: &'a [u8],
+    },
+    /// Rows of a cached segment, by their numbers.
+    Segment(Arc<Segment>, Range<usize>),
+}
+
+impl Run<'_> {
+    /// The number of its entries.
+    pub fn count(&self) -> usize {
+        match self {
+            Run::Pair(..) => 1,
+            Run::Rows { rows, .. } => rows.len(),
+            Run::Segment(_, rows) => rows.len(),
+        }
+    }
+
+    /// The least key above those of its entries.
+    pub fn end_key(&self) -> Vec<u8> {
+        match self {
+            Run::Pair(key, _) | Run::Rows { last_key: key, .. } => Span::point(key).end,
+            Run::Segment(segment, rows) => Span::point(&segment.key(rows.end - 1)).end,
+        }
+    }
+}
+
+/// The kinds of runs that the reader of a cursor can use, besides pairs.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct RunKinds {
+    /// [`Run::Rows`].
+    pub rows: bool,
+    /// [`Run::Segment`].
+    pub segments: bool,
+}
 
 /// The pairs of a span, ascending, as of the moment when the cursor was opened.
 pub trait PairCursor: Send {
@@ -11,6 +60,14 @@ pub trait PairCursor: Send {
     /// # Errors
     /// The engine cannot be read. The cursor must not be used afterwards.
     fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error>;
+
+    /// Like [`PairCursor::next_pair`], but takes as many entries as it can lend in one of these `kinds`.
+    ///
+    /// # Errors
+    /// As [`PairCursor::next_pair`].
+    fn next_run(&mut self, _kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
+        Ok(self.next_pair()?.map(|(key, value)| Run::Pair(key, value)))
+    }
 }
 
 /// The pairs of one span after the other. Each span is as of some moment since the cursor was opened.

@@ -48,8 +48,8 @@ const BATCH_MARKER_KEYSPACE: &str = "batch";
 /// How much memory an engine on disk may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EngineSettings {
-    /// Bytes of the caches: half for blocks of all keyspaces, half for single keys of the data keyspace. Filters
-    /// and indexes of tables take up to an eighth of this in addition.
+    /// Bytes of the caches: half for blocks of all keyspaces, half for single keys and decoded columns of the data
+    /// keyspace. Filters and indexes of tables take up to an eighth of this in addition.
     pub cache_bytes: u64,
     /// Bytes of writes after which a memtable is flushed. Two memtables exist at most, and each takes up to twice as
     /// much memory. In format 1 it is the size for the data keyspace, and is fixed when the directory is created.

@@ -10,15 +10,18 @@
 //!
 //! Invariant: without crash tracking, memory is bounded by the live data and the open views.
 
+use super::cursor::LendingCursor;
 use super::dead_spans::{DeadSpanEditor, DeadSpanHost, DeadSpanSkipper, DeadSpans, RawEntries};
 use super::injected_damage::InjectedDamage;
-use super::{Engine, EngineView, Op, Pair, Pairs, TableDamage, discard_by_keys};
+use super::segment::{ListingCursor, SegmentCache};
+use super::{Engine, EngineView, Op, Pair, PairCursor, Pairs, TableDamage, discard_by_keys};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use imbl::OrdMap;
 use parking_lot::RwLock;
 use std::collections::VecDeque;
 use std::ops::Bound;
+use std::sync::{Arc, OnceLock};
 
 type Map = OrdMap<Bytes, Bytes>;
 
@@ -95,12 +98,13 @@ pub struct MemoryEngine {
     /// Guards the current maps. Held for one lookup, one clone of a root, or the application of one batch.
     state: RwLock<State>,
     dead_spans: DeadSpans,
+    segments: OnceLock<Arc<SegmentCache>>,
 }
 
 impl Default for MemoryEngine {
     fn default() -> MemoryEngine {
         let dead_spans = DeadSpans::new(MIN_DEAD_SPAN_ENTRIES, MAX_DEAD_SPAN_BYTES, Vec::new());
-        MemoryEngine { state: RwLock::default(), dead_spans }
+        MemoryEngine { state: RwLock::default(), dead_spans, segments: OnceLock::new() }
     }
 }
 
@@ -124,6 +128,11 @@ impl MemoryEngine {
     pub fn with_coarse_crash_states(mut self) -> MemoryEngine {
         self.state.get_mut().is_coarse = true;
         self
+    }
+
+    /// Lets long scans cache decoded columns in so many bytes. Only the first call counts.
+    pub fn enable_cache(&self, bytes: u64) {
+        self.segments.get_or_init(|| Arc::new(SegmentCache::new(bytes)));
     }
 
     fn from_maps(maps: KeyspaceMaps, rot: InjectedDamage) -> MemoryEngine {
@@ -216,6 +225,14 @@ impl Engine for MemoryEngine {
         }))
     }
 
+    fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
+        let pairs = self.scan_live(span, false, needed_from);
+        match self.segments.get() {
+            Some(cache) => Box::new(ListingCursor::new(pairs, cache, needed_from)),
+            None => Box::new(LendingCursor::new(pairs)),
+        }
+    }
+
     fn view(&self) -> Box<dyn EngineView> {
         let state = self.state.read();
         Box::new(MemoryView { maps: state.now.clone(), rot: state.rot.clone() })
@@ -277,7 +294,8 @@ impl Engine for MemoryEngine {
     fn memory(&self) -> super::EngineMemory {
         let KeyspaceMaps { maps, bytes } = &self.state.read().now;
         let pairs: usize = maps.iter().map(Map::len).sum();
-        super::EngineMemory { cache: self.dead_spans.bytes(), memtables: bytes + pairs as u64 * PAIR_SLACK_BYTES }
+        let cache = self.dead_spans.bytes() + self.segments.get().map_or(0, |segments| segments.bytes());
+        super::EngineMemory { cache, memtables: bytes + pairs as u64 * PAIR_SLACK_BYTES }
     }
 
     fn size(&self) -> u64 {

@@ -14,7 +14,7 @@
 //! `copy.rs` copies one engine into another, for directories of format 1. `sample.rs` estimates the size of a span.
 //! `lookup.rs` reads many ascending keys. `cursor.rs` has cursors for long scans and for many ascending spans.
 //! `damage.rs` describes damaged tables, and `injected_damage.rs` simulates them for the engine in memory.
-//! `dead_spans/` lets scans seek over deleted keys.
+//! `dead_spans/` lets scans seek over deleted keys. `segment/` caches decoded columns for long scans.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
 //!
@@ -33,12 +33,14 @@ mod injected_damage;
 mod lookup;
 mod lsm;
 mod memory;
+mod misses;
 mod row_cache;
 mod sample;
+mod segment;
 #[cfg(test)]
 mod tests;
 pub(crate) use copy::copy;
-pub use cursor::{PairCursor, SpanCursor};
+pub use cursor::{PairCursor, Run, RunKinds, SpanCursor};
 pub(crate) use damage::subtract_span;
 pub use damage::{ScrubProgress, TableDamage};
 pub use format1::{DiskEngine, EngineSettings};
@@ -46,6 +48,7 @@ pub use lookup::SortedLookup;
 pub use lsm::LsmEngine;
 pub use memory::MemoryEngine;
 pub use sample::KeySample;
+pub use segment::Segment;
 
 /// One write of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, bincode::Encode, bincode::Decode)]
@@ -89,7 +92,7 @@ pub enum EngineTask {
 /// The bytes that an engine holds in memory.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EngineMemory {
-    /// Cached values and blocks, dead spans, and the filters and indexes of tables.
+    /// Cached values, blocks and columns, dead spans, and the filters and indexes of tables.
     pub cache: u64,
     /// Writes that are in no table yet. For an engine without a disk that is all of its data.
     pub memtables: u64,

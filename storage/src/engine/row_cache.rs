@@ -14,7 +14,7 @@
 use super::Op;
 use crate::{Keyspace, Span};
 use bytes::Bytes;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use smallvec::SmallVec;
 
@@ -25,6 +25,10 @@ const TYPICAL_ENTRY_BYTES: u64 = 512;
 
 /// Longer values are not cached: copying one costs more than finding it again, and it would evict hundreds.
 const MAX_VALUE_BYTES: usize = 64 << 10;
+
+/// The cache lends its bytes in steps of one part in so many, and always keeps some of these parts.
+const LOAN_STEPS: u64 = 128;
+const KEPT_LOAN_STEPS: u64 = LOAN_STEPS / 4;
 
 #[derive(Clone, Debug)]
 struct Weigher;
@@ -46,6 +50,9 @@ pub(super) struct RowCache {
     values: Cache<RowCacheKey, CachedValue, Weigher, ahash::RandomState>,
     /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
+    /// Its bytes while it lends none, and those that it has lent to the cache of segments.
+    budget: u64,
+    lent: Mutex<u64>,
 }
 
 impl RowCache {
@@ -54,7 +61,21 @@ impl RowCache {
         let items = usize::try_from(bytes / TYPICAL_ENTRY_BYTES).unwrap_or(usize::MAX);
         let hasher = ahash::RandomState::new();
         let values = Cache::with(items, bytes, Weigher, hasher, DefaultLifecycle::default());
-        RowCache { values, filling: RwLock::new(()) }
+        RowCache { values, filling: RwLock::new(()), budget: bytes, lent: Mutex::new(0) }
+    }
+
+    /// The most bytes that it lends.
+    pub fn max_lent_bytes(&self) -> u64 {
+        self.budget / LOAN_STEPS * (LOAN_STEPS - KEPT_LOAN_STEPS)
+    }
+
+    /// Shrinks or grows, so that the bytes that another cache has `borrowed` fit into the budget beside it.
+    pub fn lend(&self, borrowed: impl FnOnce() -> u64) {
+        let mut lent = self.lent.lock();
+        let needed = borrowed().next_multiple_of((self.budget / LOAN_STEPS).max(1)).min(self.max_lent_bytes());
+        if std::mem::replace(&mut *lent, needed) != needed {
+            self.values.set_capacity(self.budget - needed);
+        }
     }
 
     /// The bytes that it holds.

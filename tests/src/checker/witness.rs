@@ -193,7 +193,7 @@ impl Checker<'_> {
             }
             reduction.finish().map(Bytes::from)
         });
-        if should.as_ref() != Some(output) {
+        if !should.as_ref().is_some_and(|should| SqlPushdownEvaluator::has_same_rows(program, should, output)) {
             let (start, end, at) = (read.span.start.escape_ascii(), read.span.end.escape_ascii(), read.read_id);
             self.found(format!("{} reduced {start}..{end} at {at} to {output:?}, not to {should:?}", name(witness)));
         }

@@ -1,16 +1,21 @@
-//! Long ascending scans as of an ID, in steps that pass borrowed pairs to a visitor.
+//! Long ascending scans as of an ID, in steps that pass borrowed runs of rows to a visitor.
+//!
+//! The engine lends several rows at once only if their IDs are below the one that its cursor was opened with. That is at
+//! most the least ID that is too new or aborted, so such a run is visible as a whole. Other entries are judged one by one.
 
 use super::read::{HISTORY_SEEK_COST_BYTES, MvccReader, ScanLimits, older_version_at};
 use super::unresolved::UnresolvedAttempts;
 use super::version::split_newest;
 use crate::TxnId;
-use quorate_storage::engine::PairCursor;
+use quorate_storage::engine::{PairCursor, Run, RunKinds};
 use quorate_storage::{Engine, Error, Span};
 
 /// The work of one step, counted in bytes: some ten microseconds.
 const STEP_BUDGET_BYTES: usize = 32 << 10;
 /// The cost of a key besides its bytes and those of its value, counted in bytes.
 const KEY_VISIT_COST_BYTES: usize = 128;
+/// A row of a cached segment costs so many times less.
+const CACHED_ROW_COST_DIVISOR: usize = 8;
 /// Replaces [`STEP_BUDGET_BYTES`] where each step has to open a scan.
 const RESCAN_STEP_BUDGET_BYTES: usize = 256 << 10;
 
@@ -46,34 +51,60 @@ impl<'a> VersionIter<'a> {
 
     /// Passes the next pairs to `visit`. A step may find none although the walk is not finished.
     pub fn step(&mut self, mut visit: impl FnMut(&[u8], &[u8])) -> Result<(), Error> {
+        self.step_in_runs(RunKinds::default(), |run| {
+            if let Run::Pair(key, value) = run {
+                visit(key, value);
+            }
+            true
+        })
+    }
+
+    /// Like [`VersionIter::step`], with runs of these `kinds` among the pairs. The step ends early when `visit` returns `false`.
+    pub fn step_in_runs(&mut self, kinds: RunKinds, mut visit: impl FnMut(&Run<'_>) -> bool) -> Result<(), Error> {
         let Some(cursor) = &mut self.cursor else {
             let limits = ScanLimits { pairs: usize::MAX, bytes: RESCAN_STEP_BUDGET_BYTES };
             let page = MvccReader::new(self.engine, self.unresolved).scan_at(&self.rest, self.at, false, limits)?;
-            page.pairs.iter().for_each(|(key, value)| visit(key, value));
-            self.rest.start = page.resume.map_or_else(|| self.rest.end.clone(), |rest| rest.start);
+            let last = page.pairs.iter().map(|(key, value)| Run::Pair(key, value)).find(|pair| !visit(pair));
+            let resume = last.map(|last| last.end_key()).or(page.resume.map(|rest| rest.start));
+            self.rest.start = resume.unwrap_or_else(|| self.rest.end.clone());
             return Ok(());
         };
         let mut bytes = 0;
-        while let Some((key, stored)) = cursor.next_pair()? {
-            let (id, value) = split_newest(stored)?;
-            let is_aborted = self.unresolved.is_some_and(|known| known.is_aborted(id));
-            if id > self.at || is_aborted {
-                bytes += HISTORY_SEEK_COST_BYTES;
-                let at = if is_aborted { self.at.min(TxnId(id.0 - 1)) } else { self.at };
-                if let Some(value) = older_version_at(self.engine, key, at)?.and_then(|version| version.value) {
-                    bytes += value.len();
-                    visit(key, &value);
+        while let Some(run) = cursor.next_run(kinds)? {
+            bytes += cost_in_bytes(&run);
+            let goes_on = match run {
+                Run::Rows { .. } | Run::Segment(..) => visit(&run),
+                Run::Pair(key, stored) => {
+                    let (id, value) = split_newest(stored)?;
+                    let is_aborted = self.unresolved.is_some_and(|known| known.is_aborted(id));
+                    if id > self.at || is_aborted {
+                        let at = if is_aborted { self.at.min(TxnId(id.0 - 1)) } else { self.at };
+                        let older = older_version_at(self.engine, key, at)?.and_then(|version| version.value);
+                        bytes += HISTORY_SEEK_COST_BYTES + older.as_ref().map_or(0, |value| value.len());
+                        older.is_none_or(|value| visit(&Run::Pair(key, &value)))
+                    } else {
+                        value.is_none_or(|value| visit(&Run::Pair(key, value)))
+                    }
                 }
-            } else if let Some(value) = value {
-                visit(key, value);
-            }
-            bytes += KEY_VISIT_COST_BYTES + key.len() + stored.len();
-            if bytes >= STEP_BUDGET_BYTES {
-                self.rest.start = Span::point(key).end;
+            };
+            if !goes_on || bytes >= STEP_BUDGET_BYTES {
+                self.rest.start = run.end_key();
                 return Ok(());
             }
         }
         self.rest.start.clone_from(&self.rest.end);
         Ok(())
+    }
+}
+
+/// The part of a step's budget that a run takes.
+#[inline]
+fn cost_in_bytes(run: &Run<'_>) -> usize {
+    match run {
+        Run::Pair(key, stored) => KEY_VISIT_COST_BYTES + key.len() + stored.len(),
+        Run::Rows { rows, .. } => rows.iter().map(|row| KEY_VISIT_COST_BYTES + row.len()).sum(),
+        Run::Segment(segment, rows) => {
+            rows.len() * (KEY_VISIT_COST_BYTES + segment.pair_bytes()) / CACHED_ROW_COST_DIVISOR
+        }
     }
 }

@@ -1,7 +1,8 @@
 //! Column batches: long scans, and the filters, projections, hash joins, aggregations and sorts above them.
 //!
 //! ```text
-//!   data        vector.rs (one column), texts.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns)
+//!   data        vector.rs (one column), texts.rs, gather.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns),
+//!               cached.rs (a column in the engine's cache)
 //!   kernels     kernel/ (expressions over a batch), operations.rs (those that need the session),
 //!               compiled_expr.rs (one of these, or else the row evaluator)
 //!   state       groups/ (keys to numbers), partial.rs (counts, sums, extremes), row_groups.rs (their loops),
@@ -15,7 +16,9 @@
 //! Invariant: nothing here spills. An operator that runs out of memory leaves its node to the row operator.
 
 mod batch;
+mod cached;
 pub(crate) mod compiled_expr;
+mod gather;
 mod groups;
 mod kernel;
 mod key_filter;
@@ -28,6 +31,7 @@ mod texts;
 pub(crate) mod vector;
 
 pub use batch::{ColumnBatch, ColumnSource, SelectedRows, all_rows};
+pub use cached::CachedColumn;
 pub use compiled_expr::mark_slots;
 pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelDecoder, type_of};

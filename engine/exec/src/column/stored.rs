@@ -1,14 +1,17 @@
 //! Stored pairs as columns. The fields of a batch are first only located; a column is decoded when a kernel asks for it,
 //! and only in the rows that have passed the conditions so far.
 
-use super::batch::{ColumnBatch, ColumnSource};
+use super::batch::{ColumnBatch, ColumnSource, all_rows};
+use super::cached::CachedColumn;
 use super::texts::TextColumn;
-use super::vector::{ColumnVector, WordColumn, WordKind};
+use super::vector::{ColumnVector, NO_ROW, NullMask, WordColumn, WordKind};
 use crate::keys::{KeyPart, decode_parts};
+use quorate_storage::engine::Segment;
 use quorate_types::json_text::{plain_member, plain_string};
 use quorate_types::row::{FieldLocation, TableKeyPrefix, locate_fields, locate_in_rows};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
+use std::ops::Range;
 
 /// Of longer rows only the bytes up to the last wanted field are copied.
 const MAX_FULL_COPY_ROW_BYTES: usize = 320;
@@ -95,6 +98,78 @@ impl KeyValueBatch {
             }
             KeyValueBatch::Entries { row, batch, .. } => *batch = ColumnBatch::empty(row.len()),
         }
+    }
+}
+
+/// The rows of a segment, from which columns are decoded for the cache.
+pub struct LoadedSegment {
+    /// The rows that could be taken apart, in which the columns have no defaults.
+    pairs: KeyValueBatch,
+    /// For each row of the segment, its number there, or [`NO_ROW`].
+    places: Vec<u32>,
+}
+
+impl KeyValueBatch {
+    /// Reads `rows` of a segment into a batch with the same columns; `None` if the engine cannot be read.
+    pub fn load_segment(&self, segment: &Segment, rows: Range<usize>) -> Option<LoadedSegment> {
+        let load = |is_careful: bool| {
+            let (mut pairs, mut places) = (self.without_rows_and_defaults(), Vec::with_capacity(rows.len()));
+            let visited = segment.visit_rows(rows.clone(), &mut |key, row| {
+                let place = pairs.count() as u32;
+                let is_taken = (!is_careful || pairs.can_locate(row)) && pairs.push(key, row).is_some();
+                places.push(if is_taken { place } else { NO_ROW });
+            });
+            visited.ok().and_then(|()| pairs.finish_batch()).map(|()| LoadedSegment { pairs, places })
+        };
+        // One value that is no row spoils a whole batch, so the second try looks at each.
+        load(false).or_else(|| load(true))
+    }
+
+    fn without_rows_and_defaults(&self) -> KeyValueBatch {
+        match self {
+            KeyValueBatch::Rows(rows) => {
+                let column = |it: &StoredColumn| StoredColumn { ty: it.ty.clone(), default: Value::Null, ..*it };
+                KeyValueBatch::of_rows(rows.columns.iter().map(column).collect())
+            }
+            KeyValueBatch::Entries { in_key, parts, row, .. } => {
+                KeyValueBatch::of_entries(*in_key, parts.clone(), row.len())
+            }
+        }
+    }
+
+    fn can_locate(&self, row: &[u8]) -> bool {
+        let KeyValueBatch::Rows(rows) = self else { return true };
+        locate_fields(row, 0, &rows.ids, &mut vec![FieldLocation::ABSENT; rows.ids.len()]).is_some()
+    }
+}
+
+impl LoadedSegment {
+    /// The column of a slot; `None` if the batch has no such slot.
+    pub fn decode_for_cache(&self, slot: usize) -> Option<CachedColumn> {
+        let (all, mut absent, mut undecodable) =
+            (all_rows(self.pairs.count()), NullMask::default(), NullMask::default());
+        // All rows at once, or else one by one.
+        let values = match self.pairs.column(slot, &all).filter(|_| all.len() == self.places.len()) {
+            Some(values) => values,
+            None => {
+                let value = |(row, place): (usize, &u32)| {
+                    let decoded = (*place != NO_ROW).then(|| self.pairs.column(slot, &[*place])).flatten();
+                    decoded.map(|decoded| decoded.value(0).into_owned()).unwrap_or_else(|| {
+                        undecodable.insert(row);
+                        Value::Null
+                    })
+                };
+                Cow::Owned(self.places.iter().enumerate().map(value).collect())
+            }
+        };
+        if let KeyValueBatch::Rows(stored) = &self.pairs
+            && values.may_have_nulls()
+        {
+            let (_, fields) = stored.fields(slot, &all)?;
+            let is_absent = |row: &usize| fields.get(self.places[*row] as usize) == Some(&FieldLocation::ABSENT);
+            (0..self.places.len()).filter(is_absent).for_each(|row| absent.insert(row));
+        }
+        Some(CachedColumn::new(&values, absent, undecodable))
     }
 }
 

@@ -154,14 +154,18 @@ impl ColumnProgram {
     }
 
     /// The batches in the output of a piece.
-    pub fn decode_batches(&self, mut output: &[u8]) -> Result<Vec<ColumnBatch>> {
-        let mut batches = Vec::new();
-        while !output.is_empty() {
-            let batch = decode_batch(take_item(&mut output)?);
-            batches.push(batch.filter(|batch| batch.columns.len() == self.width).ok_or_else(malformed_output_error)?);
-        }
-        Ok(batches)
+    pub fn decode_batches(&self, output: &[u8]) -> Result<Vec<ColumnBatch>> {
+        let has_width = |batches: &Vec<ColumnBatch>| batches.iter().all(|batch| batch.columns.len() == self.width);
+        Some(decode_batches(output)?).filter(has_width).ok_or_else(malformed_output_error)
     }
+}
+
+pub(super) fn decode_batches(mut output: &[u8]) -> Result<Vec<ColumnBatch>> {
+    let mut batches = Vec::new();
+    while !output.is_empty() {
+        batches.push(decode_batch(take_item(&mut output)?).ok_or_else(malformed_output_error)?);
+    }
+    Ok(batches)
 }
 
 impl WireColumnProgram {

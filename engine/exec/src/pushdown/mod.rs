@@ -4,7 +4,7 @@
 //!   SELECT n % 10, sum(n) FROM big GROUP BY 1
 //!
 //!   gateway       plan::fragment + constants + layout ─► program       columns.rs, wire.rs
-//!   leaseholder   pairs ─► batches ─► kernels ─► selected rows         reduction.rs, cutoff.rs
+//!   leaseholder   runs ─► batches ─► kernels ─► selected rows          reduction.rs, batch.rs, cutoff.rs
 //!                 ─► (key, count, sum) per group                       output.rs
 //!   gateway       merges the groups of the pieces in key order
 //! ```
@@ -15,6 +15,7 @@
 //! Invariant: a statement has the same rows, in the same order, whether its scan is reduced or not. On an error the
 //! leaseholder declines, and the gateway's own evaluation reports it.
 
+mod batch;
 mod columns;
 mod cutoff;
 mod output;

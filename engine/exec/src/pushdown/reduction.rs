@@ -1,28 +1,45 @@
-//! A program at the leaseholder: collects pairs into batches, filters them with kernels, and makes the output.
+//! A program at the leaseholder: collects pairs and runs into batches, filters them with kernels, and makes the output.
 //!
-//! A batch ends by the number and the size of its pairs alone, so the output does not depend on how the pairs arrive.
+//! A long run of a cached segment is a batch of its own, which borrows the segment's columns. So the cache decides where
+//! the batches of an output end, but never which rows they have.
 
+use super::batch::ScanBatch;
 use super::columns::{self, PROGRAM_MAGIC, WireColumnProgram};
 use super::cutoff::DistanceCutoff;
 use super::output::OutputBuilder;
-use super::wire::{MAX_PROGRAM_BYTES, PushdownProgram, SlotSource, decode_values};
-use crate::column::{ColumnSource, Kernel, KernelDecoder, KeyFilter, KeyValueBatch, StoredColumn, all_rows, type_of};
-use crate::keys::KeyPart;
+use super::wire::{MAX_PROGRAM_BYTES, PushdownProgram, SlotSource, decode_values, encode_values};
+use crate::column::{ColumnBatch, ColumnSource, Kernel, KernelDecoder, KeyFilter, all_rows, type_of};
 use crate::settings::{DEFAULT_BATCH_ROWS, MAX_BATCH_ROWS};
 use quorate_net::codec;
 use quorate_sort::IndirectSort;
+use quorate_storage::engine::{Run, RunKinds, Segment};
 use quorate_storage::large_value::LargeRow;
 use quorate_txn::reduce::{Reducer, Reduction};
-use quorate_types::Value;
 use quorate_types::row::to_inline_row;
-use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
 
 /// Bytes of pairs after which a batch ends.
 const MAX_BATCH_BYTES: usize = 256 << 10;
+/// A run of so many cached rows is not mixed with others.
+const MIN_UNMIXED_RUN_ROWS: usize = 256;
 
 /// Runs the programs of SQL scans.
 #[derive(Clone, Copy, Debug)]
 pub struct SqlPushdownEvaluator;
+
+impl SqlPushdownEvaluator {
+    /// Whether two outputs of `program` have the same rows, in whatever batches.
+    pub fn has_same_rows(program: &[u8], one: &[u8], other: &[u8]) -> bool {
+        // Equal values may still differ, in their scale or their padding.
+        let encoded_rows = |output| {
+            let batches = columns::decode_batches(output).ok()?;
+            Some(Vec::from_iter(batches.iter().flat_map(ColumnBatch::to_rows).map(encode_values)))
+        };
+        let has_batches = program.starts_with(&PROGRAM_MAGIC.to_le_bytes());
+        one == other || has_batches && encoded_rows(one).is_some_and(|rows| Some(rows) == encoded_rows(other))
+    }
+}
 
 impl Reducer for SqlPushdownEvaluator {
     fn begin(&self, program: &[u8]) -> Option<Box<dyn Reduction>> {
@@ -40,16 +57,24 @@ struct PushdownExecution {
     needed: Vec<u32>,
     /// The ids of the columns that decide whether a row passes.
     tested: Vec<u32>,
-    pairs: KeyValueBatch,
+    batch: ScanBatch,
+    /// Whether the output is made of the stored pairs.
+    sends_pairs: bool,
     /// Bytes of the pairs in the batch.
     bytes: usize,
     batch_rows: usize,
-    /// Key filters by column id, which drop a row before it enters a batch; and the others, by slot.
-    row_filters: Vec<(u32, KeyFilter)>,
-    key_filters: Vec<(u16, KeyFilter)>,
+    join_filters: Vec<JoinFilter>,
     cutoff: Option<DistanceCutoff>,
-    conditions: Vec<Kernel>,
+    condition: Kernel,
     output: OutputBuilder,
+}
+
+/// The keys of the other side of a join.
+struct JoinFilter {
+    slot: usize,
+    /// The id of the column, if it is an integer of a stored row. Such a row is dropped before it enters a batch.
+    integer_column: Option<u32>,
+    keys: KeyFilter,
 }
 
 impl PushdownExecution {
@@ -60,18 +85,18 @@ impl PushdownExecution {
         let sends_pairs = fragment.grouping.is_none();
         let output = OutputBuilder::of_rows(fragment.grouping, &mut reader)?;
         let needed = column_ids(&source, |slot| sends_pairs || reader.slots.contains(&slot));
-        let pairs = empty_key_value_batch(source, &reader.slots, &[])?;
-        let (row_filters, key_filters, cutoff) = Default::default();
+        let batch = ScanBatch::new(source, &reader.slots, &[])?;
+        let (join_filters, cutoff) = Default::default();
         Some(PushdownExecution {
             needed,
             tested,
-            pairs,
+            batch,
+            sends_pairs,
             bytes: 0,
             batch_rows: DEFAULT_BATCH_ROWS,
-            row_filters,
-            key_filters,
+            join_filters,
             cutoff,
-            conditions,
+            condition: Kernel::all_of(conditions),
             output,
         })
     }
@@ -87,47 +112,81 @@ impl PushdownExecution {
         let cutoff = if conditions.is_empty() { cutoff_of(&output, &source) } else { None };
         let output_slots = std::mem::take(&mut reader.slots);
         let conditions = conditions.iter().map(|condition| reader.read(condition)).collect::<Option<_>>()?;
-        let (row_filters, key_filters) = partition_key_filters(key_filters, &source);
-        reader.slots.extend(key_filters.iter().map(|(slot, _)| usize::from(*slot)));
+        let join_filters = join_filters(key_filters, &source);
+        reader.slots.extend(join_filters.iter().map(|filter| filter.slot));
         let tested = column_ids(&source, |slot| reader.slots.contains(&slot));
         reader.slots.extend(output_slots);
         let needed = column_ids(&source, |slot| reader.slots.contains(&slot));
-        let pairs = empty_key_value_batch(source, &reader.slots, &decode_values(&defaults)?)?;
+        let batch = ScanBatch::new(source, &reader.slots, &decode_values(&defaults)?)?;
         Some(PushdownExecution {
             needed,
             tested,
-            pairs,
+            batch,
+            sends_pairs: false,
             bytes: 0,
             batch_rows,
-            row_filters,
-            key_filters,
+            join_filters,
             cutoff,
-            conditions,
+            condition: Kernel::all_of(conditions),
             output,
         })
     }
 
     /// Seals the batch, and returns the rows of it that pass.
     fn filter_batch(&mut self) -> Option<Vec<u32>> {
-        self.pairs.finish_batch()?;
-        let mut rows = all_rows(self.pairs.count());
-        for (slot, filter) in &self.key_filters {
-            rows = filter.select(&self.pairs, usize::from(*slot), rows)?;
+        self.batch.finish()?;
+        let mut rows = all_rows(self.batch.count());
+        for filter in &self.join_filters {
+            rows = filter.keys.select(&self.batch, filter.slot, rows)?;
         }
-        for condition in &self.conditions {
-            rows = condition.select(&self.pairs, &rows)?;
-        }
-        Some(rows)
+        self.condition.select(&self.batch, &rows)
     }
 
     fn end_batch(&mut self) -> Option<()> {
         let rows = self.filter_batch()?;
-        self.output.add(&self.pairs, &rows)?;
+        self.output.add(&self.batch, &rows)?;
         if let Some(cutoff) = &mut self.cutoff {
             cutoff.distance = self.output.cutoff();
         }
-        self.pairs.clear();
+        self.batch.clear();
         self.bytes = 0;
+        Some(())
+    }
+
+    fn end_batch_if_full(&mut self) -> Option<()> {
+        if self.batch.count() >= self.batch_rows || self.bytes >= MAX_BATCH_BYTES { self.end_batch() } else { Some(()) }
+    }
+
+    /// Whether a join is certain to drop a stored row.
+    #[inline]
+    fn has_no_match(&self, row: &[u8]) -> bool {
+        self.join_filters.iter().any(|filter| filter.integer_column.is_some_and(|id| filter.keys.excludes(row, id)))
+    }
+
+    /// Takes a row that has its large values inline. `stored` is its form in the output, if pairs are sent.
+    #[inline(always)]
+    fn add_row(&mut self, key: &[u8], row: &[u8], stored: &[u8]) -> Option<()> {
+        if self.has_no_match(row) || self.cutoff.as_ref().is_some_and(|cutoff| cutoff.excludes(row)) {
+            return Some(());
+        }
+        self.batch.push_pair(key, row)?;
+        self.output.keep_pair(key, stored);
+        self.bytes += key.len() + row.len();
+        self.end_batch_if_full()
+    }
+
+    fn add_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
+        let is_unmixed = rows.len() >= MIN_UNMIXED_RUN_ROWS;
+        if (is_unmixed && self.batch.count() > 0) || self.batch.has_many_segments() {
+            self.end_batch()?;
+        }
+        // A batch of up to twice the usual rows costs less than cutting the segment's strings in two.
+        for start in rows.clone().step_by(2 * self.batch_rows) {
+            let part = start..rows.end.min(start + 2 * self.batch_rows);
+            self.bytes += part.len() * segment.pair_bytes();
+            self.batch.push_segment_rows(segment, part)?;
+            if is_unmixed { self.end_batch() } else { self.end_batch_if_full() }?;
+        }
         Some(())
     }
 }
@@ -138,38 +197,45 @@ impl Reduction for PushdownExecution {
     }
 
     fn rejects(&mut self, key: &[u8], row: LargeRow<'_>) -> Option<bool> {
-        if self.row_filters.iter().any(|(id, filter)| filter.excludes(row.inline, *id)) {
+        if self.has_no_match(row.inline) {
             return Some(true);
         }
         if self.tested.is_empty() || row.references().any(|reference| self.tested.contains(&reference.column)) {
             return Some(false);
         }
         // The inline part is tried as a batch of its own.
-        if self.pairs.count() > 0 {
+        if self.batch.count() > 0 {
             self.end_batch()?;
         }
-        self.pairs.push(key, row.inline)?;
+        self.batch.push_pair(key, row.inline)?;
         let is_rejected = self.filter_batch()?.is_empty();
-        self.pairs.clear();
+        self.batch.clear();
         Some(is_rejected)
     }
 
     fn add(&mut self, key: &[u8], stored: &[u8]) -> Option<()> {
-        let plain;
-        let mut value = stored;
-        if LargeRow::parse(stored).is_some() {
-            plain = to_inline_row(stored, &|id| self.needs(id)).ok()?;
-            value = &plain;
+        if LargeRow::parse(stored).is_none() {
+            return self.add_row(key, stored, stored);
         }
-        if self.row_filters.iter().any(|(id, filter)| filter.excludes(value, *id))
-            || self.cutoff.as_ref().is_some_and(|cutoff| cutoff.excludes(value))
-        {
-            return Some(());
+        self.add_row(key, &to_inline_row(stored, &|id| self.needs(id)).ok()?, stored)
+    }
+
+    fn run_kinds(&self) -> RunKinds {
+        RunKinds {
+            rows: !self.sends_pairs && !self.batch.needs_keys(),
+            segments: !self.sends_pairs && self.batch.takes_segments(),
         }
-        self.pairs.push(key, value)?;
-        self.output.keep_pair(key, stored);
-        self.bytes += key.len() + value.len();
-        if self.pairs.count() >= self.batch_rows || self.bytes >= MAX_BATCH_BYTES { self.end_batch() } else { Some(()) }
+    }
+
+    fn add_run(&mut self, run: &Run<'_>) -> Option<()> {
+        match run {
+            Run::Pair(key, value) => self.add(key, value),
+            Run::Rows { block, rows, .. } => rows.iter().try_for_each(|row| {
+                let row = block.get(row.clone())?;
+                self.add_row(&[], row, row)
+            }),
+            Run::Segment(segment, rows) => self.add_segment_rows(segment, rows.clone()),
+        }
     }
 
     fn is_full(&self) -> bool {
@@ -192,45 +258,15 @@ fn cutoff_of(output: &OutputBuilder, source: &SlotSource) -> Option<DistanceCuto
     columns.iter().find(|(_, own, _)| *own == slot).map(|(id, ..)| DistanceCutoff::new(*id, query.clone()))
 }
 
-/// The filters on integer columns of rows, by ascending id since the first columns are found soonest, and the others.
-fn partition_key_filters(
-    filters: Vec<(u16, KeyFilter)>,
-    source: &SlotSource,
-) -> (Vec<(u32, KeyFilter)>, Vec<(u16, KeyFilter)>) {
-    let SlotSource::Row(columns) = source else { return (Vec::new(), filters) };
-    let (mut of_rows, mut others) = (Vec::new(), Vec::new());
-    for (slot, filter) in filters {
+/// Orders the filters by the ids of their columns, since the first columns of a row are found soonest.
+fn join_filters(filters: Vec<(u16, KeyFilter)>, source: &SlotSource) -> Vec<JoinFilter> {
+    let columns = if let SlotSource::Row(columns) = source { &columns[..] } else { &[] };
+    let join_filter = |(slot, keys): (u16, KeyFilter)| {
         let column = columns.iter().find(|(_, own, _)| *own == usize::from(slot));
-        match column.filter(|(.., ty)| type_of(*ty).is_some_and(|ty| ty.is_integer())) {
-            Some((id, ..)) => of_rows.push((*id, filter)),
-            None => others.push((slot, filter)),
-        }
-    }
-    of_rows.indirect_sort_by_key(|(id, _)| *id);
-    (of_rows, others)
-}
-
-/// An empty batch of a [`SlotSource`], narrowed to the slots that are read.
-fn empty_key_value_batch(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value]) -> Option<KeyValueBatch> {
-    Some(match source {
-        SlotSource::Row(columns) => {
-            let read = columns.into_iter().filter(|(_, slot, _)| slots.contains(slot)).map(|(id, slot, ty)| {
-                Some(StoredColumn {
-                    id,
-                    slot,
-                    ty: type_of(ty)?,
-                    default: defaults.get(slot).cloned().unwrap_or_default(),
-                })
-            });
-            KeyValueBatch::of_rows(read.collect::<Option<_>>()?)
-        }
-        SlotSource::Entry(in_key, parts) => {
-            let parts = parts.into_iter().map(|(ty, descending, slot)| {
-                Some(KeyPart { ty: type_of(ty)?, descending, slot: slot.filter(|slot| slots.contains(slot)) })
-            });
-            let mut parts: Vec<KeyPart> = parts.collect::<Option<_>>()?;
-            parts.truncate(parts.iter().rposition(|part| part.slot.is_some()).map_or(0, |last| last + 1));
-            KeyValueBatch::of_entries(in_key, parts, slots.last().map_or(0, |last| last + 1))
-        }
-    })
+        let integer_column = column.filter(|(.., ty)| type_of(*ty).is_some_and(|ty| ty.is_integer()));
+        JoinFilter { slot: slot.into(), integer_column: integer_column.map(|(id, ..)| *id), keys }
+    };
+    let mut filters: Vec<JoinFilter> = filters.into_iter().map(join_filter).collect();
+    filters.indirect_sort_by_key(|filter| filter.integer_column);
+    filters
 }

@@ -178,6 +178,7 @@ fn open_data(
     let mut directory = match place {
         NodeMetadataStore::Memory(memory) => {
             let (engine, log) = memory.parts();
+            engine.enable_cache(budget.cache);
             return Ok(OpenedStorage::new(engine, log, NodeMetadataStore::Memory(memory)));
         }
         NodeMetadataStore::Directory(directory) => directory,

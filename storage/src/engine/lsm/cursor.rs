@@ -5,20 +5,28 @@
 //!   lanes  sorted by their keys; the first yields its entry, advances, and sinks to its new position
 //! ```
 //! Where sources do not interleave, an entry costs one comparison. So does a seek, for each lane that is already past
-//! its key.
+//! its key. Most entries cost none, since the first lane lends them in runs (`runs.rs`).
 //!
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
 use super::dead_spans::SpanSkippingView;
 use super::memtable::MemtableIter;
+use super::runs::{LaneSegment, read_block_rows, visible_row};
 use super::scan::VersionedWrite;
 use super::table_cursor::TableCursor;
-use crate::engine::{Pair, PairCursor, SpanCursor};
+use crate::engine::segment::{MIN_RUN_ROWS, SegmentCache};
+use crate::engine::{Pair, PairCursor, Run, RunKinds, Segment, SpanCursor};
 use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span, invariant};
 use bytes::Bytes;
 use std::cmp::Ordering;
 use std::ops::Range;
+use std::sync::Arc;
+
+/// After so many entries in a row that began no run, the cursor pauses between its searches, so that interleaved lanes and
+/// queues rarely pay for them.
+const MAX_FAILED_RUN_SEARCHES: u64 = 6;
+const ENTRIES_BETWEEN_RUN_SEARCHES: u8 = 15;
 
 /// The current entry of a lane.
 #[derive(Default)]
@@ -51,6 +59,8 @@ enum MergeInputCursor {
 struct MergeInput {
     entry: MergeInputEntry,
     input: MergeInputCursor,
+    /// Made by the first search for a segment, so that lanes stay small.
+    segment: Option<Box<LaneSegment>>,
 }
 
 impl MergeInput {
@@ -108,6 +118,41 @@ impl MergeInput {
         }
         Ok(false)
     }
+
+    /// The rows of a cached segment from the current entry, which is a plain row, up to `bound`.
+    fn find_segment_run(
+        &mut self,
+        cache: &Arc<SegmentCache>,
+        (bound, id_limit): (Option<&[u8]>, u64),
+    ) -> Option<(Arc<Segment>, Range<usize>)> {
+        let (key, lane) = (&self.entry.key, self.segment.get_or_insert_default());
+        let rows_below =
+            |segment: &Segment, end: &[u8]| segment.run_from(key, bound.map_or(end, |bound| bound.min(end)));
+        let (segment, rows) = match &self.input {
+            MergeInputCursor::Tables(tables) => {
+                let position = tables.position()?;
+                let segment = lane.in_table(cache, &position, key)?;
+                (segment, rows_below(segment, position.end)?)
+            }
+            MergeInputCursor::Blocks { current: Some(part @ (block, places, _)), .. } => {
+                let segment = lane.in_block(cache, part)?;
+                (segment, rows_below(segment, &Span::point(block.key(places.end - 1)).end)?)
+            }
+            _ => return None,
+        };
+        (segment.greatest_id() < id_limit).then(|| (segment.clone(), rows))
+    }
+
+    /// Advances over the next plain rows in the current block, if they are below `bound`, and appends their positions.
+    fn read_rows(&mut self, limits: (Option<&[u8]>, u64), rows: &mut Vec<Range<usize>>) {
+        match &mut self.input {
+            MergeInputCursor::Tables(tables) => tables.read_rows(&mut self.entry, limits, rows),
+            MergeInputCursor::Blocks { current: Some(part), .. } => {
+                read_block_rows(part, &mut self.entry, limits, rows)
+            }
+            _ => {}
+        }
+    }
 }
 
 /// The newest entries of a span of Data as of a view.
@@ -143,7 +188,7 @@ impl<'a> MergeCursor<'a> {
     #[cold]
     fn start(&mut self) -> Result<(), Error> {
         while let Some(input) = self.unread.pop() {
-            self.lanes.insert(0, MergeInput { entry: MergeInputEntry::default(), input });
+            self.lanes.insert(0, MergeInput { entry: MergeInputEntry::default(), input, segment: None });
             self.advance_first()?;
         }
         Ok(())
@@ -234,9 +279,70 @@ impl<'a> MergeCursor<'a> {
     }
 }
 
-impl PairCursor for MergeCursor<'_> {
+/// A cursor for one long span, which lends runs.
+pub(super) struct RunCursor<'a> {
+    cursor: MergeCursor<'a>,
+    segments: &'a Arc<SegmentCache>,
+    /// The rows of a run have IDs below this.
+    id_limit: u64,
+    /// The positions of the rows that were lent last.
+    rows: Vec<Range<usize>>,
+    /// The searches since the last one that found a run.
+    failed_searches: u64,
+    /// The entries to lend singly before the next search for a run.
+    pause: u8,
+}
+
+impl<'a> RunCursor<'a> {
+    pub(super) fn new(cursor: MergeCursor<'a>, segments: &'a Arc<SegmentCache>, id_limit: u64) -> RunCursor<'a> {
+        RunCursor { cursor, segments, id_limit, rows: Vec::new(), failed_searches: 0, pause: 0 }
+    }
+}
+
+impl PairCursor for RunCursor<'_> {
     fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
-        Ok(self.next_value(None)?.map(|(entry, value)| (&entry.key[..], &entry.block[value])))
+        Ok(self.cursor.next_value(None)?.map(|(entry, value)| (&entry.key[..], &entry.block[value])))
+    }
+
+    fn next_run(&mut self, kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
+        if let Some(pause) = self.pause.checked_sub(1) {
+            self.pause = pause;
+            return Ok(self.next_pair()?.map(|(key, value)| Run::Pair(key, value)));
+        }
+        // Find the entry with which a run would begin. One between two dead spans was looked up, and is in no lane.
+        let Some((_, value)) = self.cursor.next_value(None)? else { return Ok(None) };
+        if self.cursor.live.is_seek_due() {
+            return Ok(Some(Run::Pair(&self.cursor.lone.key, &self.cursor.lone.block)));
+        }
+        let (lane, others) = self.cursor.lanes.split_first_mut().expect("the entry is that of the first lane");
+        let limits = (others.first().map(|next| &next.entry.key[..]), self.id_limit);
+        self.rows.clear();
+        if let Some(first_row) = visible_row(&lane.entry.block, value.clone(), self.id_limit) {
+            // Lend a slice of a cached segment, and seek past it.
+            if kinds.segments
+                && let Some((segment, rows)) = lane.find_segment_run(self.segments, limits)
+                && rows.len() >= MIN_RUN_ROWS
+            {
+                let run = Run::Segment(segment, rows);
+                self.cursor.seek(&run.end_key())?;
+                self.failed_searches = 0;
+                return Ok(Some(run));
+            }
+            // Or else lend the rest of the block.
+            self.rows.push(first_row);
+            if kinds.rows {
+                lane.read_rows(limits, &mut self.rows);
+            }
+        }
+        self.failed_searches = if self.rows.len() >= MIN_RUN_ROWS { 0 } else { self.failed_searches + 1 };
+        if self.failed_searches >= MAX_FAILED_RUN_SEARCHES {
+            self.pause = ENTRIES_BETWEEN_RUN_SEARCHES;
+        }
+        let entry = &self.cursor.lanes[0].entry;
+        Ok(Some(match &self.rows[..] {
+            [] | [_] => Run::Pair(&entry.key, &entry.block[value]),
+            rows => Run::Rows { block: &entry.block, rows, last_key: &entry.key },
+        }))
     }
 }
 

@@ -14,6 +14,8 @@
 //! Every function returns `None` for a block that is malformed.
 
 use super::cursor::MergeInputEntry;
+use super::runs::visible_row;
+use std::ops::Range;
 
 const END_OF_ENTRIES_MARKER: u8 = 0xff;
 const TRAILER_BYTES: usize = 31;
@@ -45,10 +47,40 @@ impl BlockReader {
     /// Reads the next entry of `entry.block`. Unless that is a restart, `entry` must be the one before.
     #[inline]
     pub(super) fn read(&mut self, entry: &mut MergeInputEntry) -> Option<()> {
+        let stored = self.parse(&entry.block)?;
+        stored.complete_key(&entry.block, &mut entry.key);
+        (entry.batch, entry.value) = (stored.batch, stored.value);
+        Some(())
+    }
+
+    /// Reads on while the entries are plain rows with IDs below `id_limit`, and appends their positions. Of the keys only
+    /// the last is put together, in `entry`. An entry that is malformed is left to [`BlockReader::read`].
+    pub(super) fn read_rows(&mut self, entry: &mut MergeInputEntry, id_limit: u64, rows: &mut Vec<Range<usize>>) {
         let block = &entry.block[..];
-        let kind = *block.get(self.at)?;
+        let (mut reader, mut last_restart, mut last) = (*self, None, None);
+        while let Some(stored) = reader.parse(block)
+            && let Some(row) = stored.value.clone().and_then(|value| visible_row(block, value, id_limit))
+        {
+            rows.push(row);
+            if self.is_at_restart() {
+                last_restart = Some(stored.key.clone());
+            }
+            (*self, last) = (reader, Some(stored));
+        }
+        if let Some(key) = last_restart {
+            block[key].clone_into(&mut entry.key);
+        }
+        if let Some(last) = last {
+            last.complete_key(block, &mut entry.key);
+        }
+    }
+
+    /// Moves past the next entry, and returns where its parts lie.
+    #[inline(always)]
+    fn parse(&mut self, block: &[u8]) -> Option<StoredEntry> {
+        let kind = block.get(self.at).copied().filter(|kind| *kind <= 2)?;
         let mut at = self.at + 1;
-        entry.batch = varint(block, &mut at)?;
+        let batch = varint(block, &mut at)?;
         let shared = if self.until_restart == 0 {
             self.until_restart = self.restart_interval;
             0
@@ -56,22 +88,28 @@ impl BlockReader {
             length(block, &mut at)?
         };
         self.until_restart -= 1;
-        let key_bytes = length(block, &mut at)?;
-        // Keys ascend, so the key before shares at least as much with the restart.
-        entry.key.truncate(shared);
-        entry.key.extend_from_slice(block.get(at..at + key_bytes)?);
-        at += key_bytes;
-        entry.value = match kind {
-            0 => {
-                let value_bytes = length(block, &mut at)?;
-                at += value_bytes;
-                Some(at - value_bytes..at)
-            }
-            1 | 2 => None,
-            _ => return None,
-        };
+        let key = field(block, &mut at)?;
+        let value = if kind == 0 { Some(field(block, &mut at)?) } else { None };
         self.at = at;
-        (at < block.len()).then_some(())
+        (at < block.len()).then_some(StoredEntry { batch, shared, key, value })
+    }
+}
+
+/// An entry as it lies in its block.
+struct StoredEntry {
+    batch: u64,
+    /// The number of bytes that its key has in common with the last restart, and the others.
+    shared: usize,
+    key: Range<usize>,
+    value: Option<Range<usize>>,
+}
+
+impl StoredEntry {
+    /// Turns an earlier key since the last restart into this entry's. Keys ascend, so that one shares at least as much.
+    #[inline]
+    fn complete_key(&self, block: &[u8], key: &mut Vec<u8>) {
+        key.truncate(self.shared);
+        key.extend_from_slice(&block[self.key.clone()]);
     }
 }
 
@@ -137,4 +175,12 @@ fn varint(block: &[u8], at: &mut usize) -> Option<u64> {
 #[inline]
 fn length(block: &[u8], at: &mut usize) -> Option<usize> {
     varint(block, at).filter(|length| *length <= block.len() as u64).map(|length| length as usize)
+}
+
+/// Moves past a length and so many bytes, and returns where those lie.
+#[inline]
+fn field(block: &[u8], at: &mut usize) -> Option<Range<usize>> {
+    let bytes = length(block, at)?;
+    *at += bytes;
+    Some(*at - bytes..*at)
 }

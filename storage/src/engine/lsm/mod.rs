@@ -18,10 +18,10 @@
 //! | `read_view.rs` | reads through such a view |
 //! | `scan.rs` | merges memtables and tables for a span |
 //! | `cursor.rs` | merges them for long scans, with values that stay in their blocks |
+//! | `runs.rs` | lends many rows at once, from a block or from a cached segment |
 //! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
 //! | `table_blocks.rs`, `data_block.rs` | find and load the blocks of a table, and parse one |
 //! | `dead_spans.rs` | stores the spans of deleted keys, and scans past them |
-//! | `misses.rs` | which blocks scans read again, so that the cache keeps them |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
 //! | `choose.rs`, `compact.rs` | which tables to compact, and the compaction |
@@ -56,11 +56,11 @@ mod flush;
 mod inventory;
 mod manifest;
 mod memtable;
-mod misses;
 mod newest;
 mod pace;
 mod read_view;
 mod reverse_cursor;
+mod runs;
 mod sample;
 mod scan;
 mod scrub;
@@ -74,7 +74,7 @@ mod version;
 mod views;
 mod write;
 
-use self::cursor::SeekingCursor;
+use self::cursor::{RunCursor, SeekingCursor};
 use self::dead_spans::SpanSkippingScan;
 use self::files::{DiskFiles, FileOperations};
 use self::inventory::{InventoryEdit, TableInventory};
@@ -91,6 +91,7 @@ use self::views::{OpenView, OpenViews};
 use self::write::WriterState;
 use super::dead_spans::DeadSpans;
 use super::row_cache::RowCache;
+use super::segment::{SegmentCache, SegmentOrigin};
 use super::{
     Batches, Engine, EngineSettings, EngineTask, EngineView, KeySample, Op, PairCursor, Pairs, ScrubProgress,
     TableDamage,
@@ -121,6 +122,8 @@ struct SizeThresholds {
     table: u64,
     /// Bytes of keys and values after which write-back is started and progress is reported.
     step: u64,
+    /// Bytes of a table's file in which the blocks of one segment begin.
+    segment: u64,
     /// A smaller table is never flushed straight into the last level. In a smaller keyspace, a key's absence is looked up
     /// rather than estimated.
     small: u64,
@@ -140,6 +143,7 @@ impl SizeThresholds {
             memtable: settings.memtable_bytes,
             table: settings.table_bytes,
             step: 1 << 20,
+            segment: (settings.table_bytes / 16).clamp(1, 64 << 10),
             small: settings.table_bytes / 8,
             level: settings.table_bytes,
             many_keys: 4096,
@@ -162,6 +166,7 @@ pub struct LsmEngine {
     views: Arc<OpenViews>,
     /// A cache of the newest values of the data keyspace.
     recall: Arc<RowCache>,
+    segments: Arc<SegmentCache>,
     dead_spans: DeadSpans,
     /// Held for one batch.
     writer: Mutex<WriterState>,
@@ -238,6 +243,7 @@ impl LsmEngine {
         let version = Arc::new(Version::new(&book.inventory, &book.open, sizes.small));
         let active = Arc::new(Memtable::new(sizes.memtable));
         let span_bytes = dead_spans::dead_span_budget(cache_bytes);
+        let recall = Arc::new(RowCache::new(cache_bytes / 2 - span_bytes));
         Ok(LsmEngine {
             path: path.to_path_buf(),
             sizes,
@@ -245,7 +251,8 @@ impl LsmEngine {
             visible: CachePadded::new(AtomicU64::new(batch)),
             begun: CachePadded::new(AtomicU64::new(batch)),
             views: Arc::default(),
-            recall: Arc::new(RowCache::new(cache_bytes / 2 - span_bytes)),
+            segments: Arc::new(SegmentCache::borrowing_from(recall.clone())),
+            recall,
             dead_spans: DeadSpans::new(sizes.dead_entries, span_bytes, dead_spans::load(path, batch)),
             writer: Mutex::default(),
             flushing: Mutex::default(),
@@ -311,6 +318,11 @@ impl LsmEngine {
             self.tables.marks.remove(table.id);
         }
         book.store_hints(&self.path);
+        self.segments.evict(|origin| match origin {
+            SegmentOrigin::Table(id) => !book.open.contains_key(&id),
+            SegmentOrigin::Batch(batch) => batch <= book.inventory.batch,
+            SegmentOrigin::Versions => false,
+        });
         Ok(true)
     }
 
@@ -447,7 +459,7 @@ impl Engine for LsmEngine {
     }
 
     fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
-        Box::new(self.merge_cursor(span, needed_from))
+        Box::new(RunCursor::new(self.merge_cursor(span, needed_from), &self.segments, needed_from))
     }
 
     fn span_cursor<'a>(&'a self, bounds: &Span, needed_from: u64) -> Box<dyn super::SpanCursor + 'a> {
@@ -555,7 +567,7 @@ impl Engine for LsmEngine {
     fn memory(&self) -> super::EngineMemory {
         let layers = self.layers();
         let memtables = layers.sealed.iter().chain([&layers.active]).map(|memtable| memtable.resident_bytes()).sum();
-        let cache = self.recall.bytes() + self.tables.cached_bytes() + self.dead_spans.bytes();
+        let cache = self.recall.bytes() + self.segments.bytes() + self.tables.cached_bytes() + self.dead_spans.bytes();
         super::EngineMemory { cache, memtables }
     }
 

@@ -13,8 +13,8 @@
 use super::damage::DamagedTables;
 use super::files::FileOperations;
 use super::inventory::TableRecord;
-use super::misses::RecentMisses;
 use super::{SizeThresholds, UNASSIGNED_LEVEL, newest, sample};
+use crate::engine::misses::RecentMisses;
 use crate::engine::{BlockLoadCounts, KeySample};
 use crate::{Error, Keyspace, descriptors};
 use bytes::Bytes;
@@ -261,6 +261,11 @@ impl Table {
 
     pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
         self.inner.as_ref().ok_or_else(|| malformed_table_error("the file could not be opened"))
+    }
+
+    /// The number of the segment to which the block at this offset belongs.
+    pub(super) fn segment_number(&self, block_offset: u64) -> u64 {
+        block_offset / self.tables.sizes.segment
     }
 
     pub(super) fn path(&self) -> PathBuf {

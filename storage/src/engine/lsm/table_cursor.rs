@@ -11,6 +11,7 @@ use crate::{Error, Span};
 use bytes::Bytes;
 use lsm_tree::UserKey;
 use lsm_tree::table::{IndexBlock, KeyedBlockHandle};
+use std::ops::Range;
 use std::sync::Arc;
 
 /// The most block handles that are fetched from the index at a time.
@@ -41,6 +42,22 @@ struct TableSpanBlocks {
     wanted: usize,
     /// The last key of the current block.
     last_key: Option<UserKey>,
+    /// The offset of that block in the file.
+    block_offset: u64,
+}
+
+/// Where a cursor is.
+pub(super) struct TablePosition<'a> {
+    pub table: &'a Arc<Table>,
+    pub block_offset: u64,
+    /// The key at which the cursor leaves this table, or comes to a part of it that was discarded.
+    pub end: &'a [u8],
+}
+
+impl TablePosition<'_> {
+    pub(super) fn segment_number(&self) -> u64 {
+        self.table.segment_number(self.block_offset)
+    }
 }
 
 impl TableCursor {
@@ -83,6 +100,27 @@ impl TableCursor {
         }
     }
 
+    /// `None` before the first entry.
+    pub(super) fn position(&self) -> Option<TablePosition<'_>> {
+        let TableSpanBlocks { blocks, span, block_offset, .. } = self.part.as_deref()?;
+        Some(TablePosition { table: &blocks.table, block_offset: *block_offset, end: &span.end })
+    }
+
+    /// Advances over the next plain rows of the block, if all of it is below `bound`, and appends their positions.
+    pub(super) fn read_rows(
+        &mut self,
+        entry: &mut MergeInputEntry,
+        (bound, id_limit): (Option<&[u8]>, u64),
+        rows: &mut Vec<Range<usize>>,
+    ) {
+        if let Some(TableSpanBlocks { span, last_key: Some(last_key), .. }) = self.part.as_deref()
+            && last_key[..] < span.end[..]
+            && bound.is_none_or(|bound| last_key[..] < *bound)
+        {
+            self.reader.read_rows(entry, id_limit, rows);
+        }
+    }
+
     fn next_block(&mut self, entry: &mut MergeInputEntry) -> Result<bool, Error> {
         loop {
             if let Some(part) = &mut self.part {
@@ -117,6 +155,7 @@ impl TableSpanBlocks {
             next_key,
             wanted: INITIAL_HANDLES_PER_FETCH,
             last_key: None,
+            block_offset: 0,
         }
     }
 
@@ -128,6 +167,7 @@ impl TableSpanBlocks {
         let Some(handle) = self.handles.next() else { return Ok(None) };
         let is_last = handle.end_key()[..] >= self.span.end[..];
         self.last_key = Some(handle.end_key().clone());
+        self.block_offset = *handle.offset();
         Ok(Some((self.blocks.read_data_block(handle.into_inner(), self.handles.as_slice().last())?, is_last)))
     }
 

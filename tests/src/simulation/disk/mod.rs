@@ -20,7 +20,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate::node::MemoryStorage;
-use quorate_storage::engine::{EngineView, MemoryEngine, Op, Pairs, TableDamage, discard_by_keys};
+use quorate_storage::engine::{EngineView, MemoryEngine, Op, PairCursor, Pairs, TableDamage, discard_by_keys};
 use quorate_storage::log::{Entry, LogBatch, MemoryLog};
 use quorate_storage::store::driver::DiskDelays;
 use quorate_storage::store::{BootHistory, LogPosition, PeerPositions, PositionCheck};
@@ -240,7 +240,11 @@ impl Disk {
     /// The engine as the node opens it.
     #[must_use]
     pub fn engine(&self) -> Arc<dyn Engine> {
-        Arc::new(SimulatedEngine { engine: self.state(), disk: self.clone() })
+        // Small enough that columns are evicted.
+        const CACHE_BYTES: u64 = 64 << 10;
+        let engine = self.state();
+        engine.enable_cache(CACHE_BYTES);
+        Arc::new(SimulatedEngine { engine, disk: self.clone() })
     }
 
     /// The log as the node opens it.
@@ -361,6 +365,15 @@ struct SimulatedEngine {
     disk: Disk,
 }
 
+/// The cursor of a disk that has failed.
+struct FailingCursor(Error);
+
+impl PairCursor for FailingCursor {
+    fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
+        Err(self.0.clone())
+    }
+}
+
 impl Engine for SimulatedEngine {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.disk.read()?;
@@ -385,6 +398,13 @@ impl Engine for SimulatedEngine {
         match self.disk.read() {
             Ok(()) => self.engine.scan_live(span, reverse, needed_from),
             Err(error) => Box::new(std::iter::once(Err(error))),
+        }
+    }
+
+    fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
+        match self.disk.read() {
+            Ok(()) => self.engine.cursor(span, needed_from),
+            Err(error) => Box::new(FailingCursor(error)),
         }
     }
 

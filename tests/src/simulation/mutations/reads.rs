@@ -89,6 +89,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: BugDetector::Test("a_scan_keeps_the_rows_of_its_view"),
     },
     Mutation {
+        name: "stale-segment",
+        what: "a scan takes the cached columns of a table file that a compaction has replaced",
+        finder: BugDetector::Test("runs_and_cached_columns_have_the_rows_of_a_map"),
+    },
+    Mutation {
         name: "aborted-tombstones-skipped",
         what: "scans seek over the deletions of an aborted large commit",
         finder: BugDetector::Test("a_run_of_aborted_deletions_hides_no_row"),

@@ -8,4 +8,5 @@ mod operators;
 mod password;
 mod publish;
 mod pushdown;
+mod segments;
 mod settings;

@@ -7,6 +7,7 @@ use crate::participant::admit::PendingRead;
 use crate::participant::service::{EarlyReply, Participant};
 use crate::reduce::Reduction;
 use quorate_storage::Span;
+use quorate_storage::engine::Run;
 use quorate_storage::large_value::LargeRow;
 use quorate_storage::store::ReplicaView;
 use std::collections::BTreeSet;
@@ -80,19 +81,19 @@ impl Participant {
         let began = self.runtime.now();
         let (mut turn, mut pairs, mut is_accepted) = (began, 0, true);
         let mut room = MAX_REDUCE_LARGE_VALUE_BYTES;
-        let mut untaken = None;
+        let kinds = reduction.run_kinds();
         while walk.resume_key().is_some() {
-            let stepped = walk.step(|key, value| {
-                if room == 0 {
-                    untaken.get_or_insert_with(|| key.to_vec());
-                    return;
-                }
-                pairs += 1;
-                is_accepted = is_accepted
-                    && match LargeRow::parse(value) {
-                        None => reduction.add(key, value).is_some(),
-                        Some(row) => self.add_row_with_large_values(reduction.as_mut(), key, row, &mut room).is_some(),
-                    };
+            let stepped = walk.step_in_runs(kinds, |run| {
+                pairs += run.count() as u64;
+                let added = if let Run::Pair(key, value) = run
+                    && let Some(row) = LargeRow::parse(value)
+                {
+                    self.add_row_with_large_values(reduction.as_mut(), key, row, &mut room)
+                } else {
+                    reduction.add_run(run)
+                };
+                is_accepted = added.is_some();
+                is_accepted && room > 0
             });
             stepped.map_err(|error| self.on_engine_error(error))?;
             let now = self.runtime.now();
@@ -112,7 +113,7 @@ impl Participant {
         self.check_not_collected(at)?;
         self.current_view(view.descriptor.generation)?;
         let output = is_accepted.then(|| reduction.finish()).flatten().ok_or_else(declined)?.into();
-        Ok(Reply::Reduced { output, pairs, resume: untaken.or_else(|| walk.resume_key().map(<[u8]>::to_vec)) })
+        Ok(Reply::Reduced { output, pairs, resume: walk.resume_key().map(<[u8]>::to_vec) })
     }
 
     /// Adds a row with the large values that the reduction needs, and takes their bytes from `room`. If one cannot be read, the

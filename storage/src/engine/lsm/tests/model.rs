@@ -28,6 +28,7 @@ fn sizes(random: &mut u64) -> SizeThresholds {
     SizeThresholds {
         memtable: size(100, 6000),
         table: size(50, 3000),
+        segment: 4096,
         step: size(20, 1000),
         small: size(0, 2000),
         level: size(100, 4000),

@@ -1,0 +1,274 @@
+//! `ScanBatch`: the rows of one batch at the leaseholder, some of them stored pairs and some slices of cached segments.
+//!
+//! ```text
+//!   rows        0 ........ 411   412   413 ........ 900
+//!   stretches   segment 0..412   pair  segment 413..901        the pair is a newer version of row 412
+//! ```
+//! A column is put together from its stretches only when a kernel asks for it, and only for the rows that it asks for.
+
+use super::wire::SlotSource;
+use crate::column::{CachedColumn, ColumnSource, ColumnVector, KeyValueBatch, StoredColumn, all_rows, type_of};
+use crate::keys::KeyPart;
+use quorate_net::codec;
+use quorate_planner::plan::fragment::is_pushdown_type;
+use quorate_storage::Span;
+use quorate_storage::engine::Segment;
+use quorate_types::row::TableKeyPrefix;
+use quorate_types::{Type, Value};
+use std::borrow::Cow;
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The most segments whose columns a batch holds on to, whatever the cache evicts meanwhile.
+const MAX_BATCH_SEGMENTS: usize = 8;
+/// Enough for the last part of any index.
+const MAX_COLUMN_NAME_BYTES: usize = 1 << 10;
+
+/// The rows of one batch, in key order.
+pub(super) struct ScanBatch {
+    /// The columns that the program reads.
+    columns: Vec<ScannedColumn>,
+    pairs: KeyValueBatch,
+    segments: Vec<DecodedSegment>,
+    /// Empty if all rows are pairs. Otherwise the last pairs are added when the batch is finished.
+    stretches: Vec<Stretch>,
+    /// The numbers of the cached rows, and of the pairs that are in a stretch.
+    cached_rows: usize,
+    placed_pairs: usize,
+}
+
+struct ScannedColumn {
+    slot: usize,
+    /// All that determines how it is decoded, as its name in the cache; `None` if it is not worth caching.
+    name: Option<Vec<u8>>,
+    default: Value,
+    /// Its values in all rows of the batch, once they have been unpacked.
+    unpacked: OnceCell<ColumnVector>,
+}
+
+/// The columns of a segment's rows that belong to the scanned index. One table file holds the rows of many indexes.
+struct DecodedSegment {
+    segment: Arc<Segment>,
+    rows: Range<usize>,
+    /// One for each of the batch's columns.
+    columns: Vec<Arc<CachedColumn>>,
+}
+
+/// Consecutive rows of the batch with one source.
+struct Stretch {
+    /// The position among the batch's segments; `None` for pairs.
+    segment: Option<usize>,
+    /// The rows in the columns of that source.
+    rows: Range<usize>,
+}
+
+impl ScanBatch {
+    /// An empty batch, narrowed to the `slots` that are read.
+    pub(super) fn new(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value]) -> Option<ScanBatch> {
+        // A malformed program would leave wrong columns in the cache.
+        if matches!(&source, SlotSource::Row(stored) if !stored.is_sorted_by(|one, next| one.0 < next.0)) {
+            return None;
+        }
+        let mut columns = Vec::new();
+        // Documents and byte strings are large, and kernels read them in place.
+        let mut add_column = |slot, ty: &Type, name: &[u8], default: &Value| {
+            let is_cached = is_pushdown_type(ty) && *ty != Type::Bytea && name.len() <= MAX_COLUMN_NAME_BYTES;
+            let name = is_cached.then(|| name.to_vec());
+            columns.push(ScannedColumn { slot, name, default: default.clone(), unpacked: OnceCell::new() });
+        };
+        let pairs = match source {
+            SlotSource::Row(stored) => {
+                let read = stored.into_iter().filter(|(_, slot, _)| slots.contains(slot)).map(|(id, slot, code)| {
+                    let (ty, default) = (type_of(code)?, defaults.get(slot).cloned().unwrap_or_default());
+                    add_column(slot, &ty, &codec::encode(&(b'r', id, code)), &default);
+                    Some(StoredColumn { id, slot, ty, default })
+                });
+                KeyValueBatch::of_rows(read.collect::<Option<_>>()?)
+            }
+            SlotSource::Entry(in_key, stored) => {
+                let (mut parts, mut name) = (Vec::new(), codec::encode(&(b'e', in_key)));
+                for (code, descending, slot) in stored {
+                    let (ty, slot) = (type_of(code)?, slot.filter(|slot| slots.contains(slot)));
+                    // A part is found by decoding all those before it.
+                    name.extend(codec::encode(&(code, descending)));
+                    slot.inspect(|slot| add_column(*slot, &ty, &name, &Value::Null));
+                    parts.push(KeyPart { ty, descending, slot });
+                }
+                parts.truncate(parts.iter().rposition(|part| part.slot.is_some()).map_or(0, |last| last + 1));
+                KeyValueBatch::of_entries(in_key, parts, slots.last().map_or(0, |last| last + 1))
+            }
+        };
+        if BTreeSet::from_iter(columns.iter().map(|column| column.slot)).len() < columns.len() {
+            return None;
+        }
+        Some(ScanBatch { columns, pairs, segments: Vec::new(), stretches: Vec::new(), cached_rows: 0, placed_pairs: 0 })
+    }
+
+    /// Whether the keys of the pairs are decoded too.
+    pub(super) fn needs_keys(&self) -> bool {
+        matches!(self.pairs, KeyValueBatch::Entries { .. })
+    }
+
+    /// Whether all columns can come from the cache.
+    pub(super) fn takes_segments(&self) -> bool {
+        self.columns.iter().all(|column| column.name.is_some())
+    }
+
+    /// Whether it should end before it takes rows of another segment.
+    pub(super) fn has_many_segments(&self) -> bool {
+        self.segments.len() >= MAX_BATCH_SEGMENTS
+    }
+
+    /// `None` if the pair is damaged.
+    #[inline]
+    pub(super) fn push_pair(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
+        self.pairs.push(key, value)
+    }
+
+    /// Appends rows of a segment, and decodes the columns that the cache lacks. `None` if the rows cannot be read.
+    pub(super) fn push_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
+        let has_rows =
+            |decoded: &DecodedSegment| Arc::ptr_eq(&decoded.segment, segment) && decoded.rows.contains(&rows.start);
+        let place = self.segments.iter().position(has_rows).unwrap_or(self.segments.len());
+        if place == self.segments.len() {
+            self.segments.push(self.decode_segment(segment, rows.start)?);
+        }
+        let decoded = Some(self.segments[place].rows.clone()).filter(|decoded| rows.end <= decoded.end)?;
+        self.place_pairs();
+        self.cached_rows += rows.len();
+        self.stretches
+            .push(Stretch { segment: Some(place), rows: rows.start - decoded.start..rows.end - decoded.start });
+        Some(())
+    }
+
+    /// Ends the batch, so that its columns can be read. `None` if a row is damaged.
+    pub(super) fn finish(&mut self) -> Option<()> {
+        if !self.stretches.is_empty() {
+            self.place_pairs();
+        }
+        self.pairs.finish_batch()
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.pairs.clear();
+        // The next batch probably goes on in the last segment.
+        self.segments.drain(..self.segments.len().saturating_sub(1));
+        self.stretches.clear();
+        self.columns.iter_mut().for_each(|column| drop(column.unpacked.take()));
+        (self.cached_rows, self.placed_pairs) = (0, 0);
+    }
+
+    /// Makes a stretch of the pairs since the last one.
+    fn place_pairs(&mut self) {
+        let rows = self.placed_pairs..self.pairs.count();
+        self.placed_pairs = rows.end;
+        if !rows.is_empty() {
+            self.stretches.push(Stretch { segment: None, rows });
+        }
+    }
+
+    /// The columns of the rows of a segment that are in the same index as `row`.
+    fn decode_segment(&self, segment: &Arc<Segment>, row: usize) -> Option<DecodedSegment> {
+        let (storage, index, _) = TableKeyPrefix::parse(&segment.key(row))?;
+        let rows = segment.rows_within(&Span::prefix(&TableKeyPrefix::prefix(storage, index)));
+        let (mut columns, mut loaded) = (Vec::with_capacity(self.columns.len()), None);
+        for column in &self.columns {
+            let name = [&(rows.start as u32).to_le_bytes(), column.name.as_deref()?].concat();
+            let cached = match segment.column(&name) {
+                Some(cached) => cached,
+                None => {
+                    let loaded = loaded.get_or_insert_with(|| self.pairs.load_segment(segment, rows.clone()));
+                    let decoded = Arc::new(loaded.as_ref()?.decode_for_cache(column.slot)?);
+                    segment.cache_column(&name, decoded.clone(), decoded.size());
+                    decoded
+                }
+            };
+            columns.push(cached.with_default(&column.default).map_or(cached, Arc::new));
+        }
+        Some(DecodedSegment { segment: segment.clone(), rows, columns })
+    }
+
+    /// The column at a position and the rows in it, if the batch is one slice of a segment.
+    fn only_slice(&self, place: usize) -> Option<(&CachedColumn, &Range<usize>)> {
+        let [Stretch { segment: Some(segment), rows }] = &self.stretches[..] else { return None };
+        Some((&self.segments[*segment].columns[place], rows))
+    }
+
+    /// Reads the selected `rows` of the column at a position from each source at once, and interleaves them.
+    fn gather(&self, place: usize, mut rows: &[u32]) -> Option<ColumnVector> {
+        // The pairs are the last source.
+        let mut selections = vec![Vec::new(); self.segments.len() + 1];
+        let (mut order, mut start) = (Vec::with_capacity(self.stretches.len()), 0);
+        for stretch in &self.stretches {
+            let (source, end) = (stretch.segment.unwrap_or(self.segments.len()), start + stretch.rows.len() as u32);
+            let within = rows.split_off(..rows.partition_point(|row| *row < end))?;
+            let (selection, first) = (&mut selections[source], stretch.rows.start as u32);
+            order.extend((!within.is_empty()).then(|| (source, selection.len()..selection.len() + within.len())));
+            selection.extend(within.iter().map(|row| row - start + first));
+            start = end;
+        }
+        let read = |(source, selection): (usize, &Vec<u32>)| match self.segments.get(source) {
+            _ if selection.is_empty() => Some(ColumnVector::default()),
+            Some(segment) => segment.columns[place].gather(selection),
+            None => self.pairs.column(self.columns[place].slot, selection).map(Cow::into_owned),
+        };
+        let mut sources: Vec<ColumnVector> = selections.iter().enumerate().map(read).collect::<Option<_>>()?;
+        if let Some((first, _)) = order.first()
+            && order.iter().all(|(source, _)| source == first)
+        {
+            return Some(sources.swap_remove(*first));
+        }
+        let (mut column, numbers) = (ColumnVector::default(), all_rows(self.count()));
+        order.into_iter().for_each(|(source, rows)| column.extend_from(&sources[source], &numbers[rows]));
+        Some(column)
+    }
+
+    fn place_of(&self, slot: usize) -> Option<usize> {
+        self.columns.iter().position(|column| column.slot == slot)
+    }
+}
+
+impl ColumnSource for ScanBatch {
+    #[inline]
+    fn count(&self) -> usize {
+        self.pairs.count() + self.cached_rows
+    }
+
+    fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
+        if self.stretches.is_empty() {
+            return self.pairs.column(slot, rows);
+        }
+        let place = self.place_of(slot)?;
+        match (self.only_slice(place), self.columns[place].unpacked.get()) {
+            (_, Some(unpacked)) if rows.len() == self.count() => Some(Cow::Borrowed(unpacked)),
+            (_, Some(unpacked)) => Some(Cow::Owned(unpacked.gather(rows))),
+            (Some((column, all)), _) if rows.len() == self.count() => column.slice(all.clone()),
+            (Some((column, all)), _) if all.start == 0 => column.gather(rows).map(Cow::Owned),
+            _ => self.gather(place, rows).map(Cow::Owned),
+        }
+    }
+
+    fn whole_column(&self, slot: usize) -> Option<&ColumnVector> {
+        let place = self.place_of(slot)?;
+        let (column, all) = self.only_slice(place).filter(|(column, all)| column.is_cheap_to_slice(all))?;
+        let unpacked = &self.columns[place].unpacked;
+        if let Some(unpacked) = unpacked.get() {
+            return Some(unpacked);
+        }
+        match column.slice(all.clone())? {
+            Cow::Borrowed(whole) => Some(whole),
+            Cow::Owned(whole) => Some(unpacked.get_or_init(|| whole)),
+        }
+    }
+
+    /// A program that calls this takes no segments, nor does one that calls the next.
+    fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<ColumnVector> {
+        self.pairs.json_member(slot, key, rows)
+    }
+
+    fn byte_strings(&self, slot: usize, rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
+        self.pairs.byte_strings(slot, rows)
+    }
+}

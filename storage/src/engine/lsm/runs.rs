@@ -1,0 +1,126 @@
+//! The [runs](crate::engine::Run) of a lane: the rows that follow its current entry before any other lane has a key.
+//!
+//! ```text
+//!   table file       │ blocks that begin in the first 64 KiB │ in the second │ ...      one segment each
+//!   memtable block   │ the first 1,024 pairs │ the next │ ...
+//! ```
+//! A lane finds each entry in its blocks, as if there were no segments. After the run of a segment it seeks past that run,
+//! so of a cached segment one block is read. Without a segment, a run is the rest of a block.
+
+use super::cursor::{BlockPart, MergeInputEntry};
+use super::table::Table;
+use super::table_cursor::{TableCursor, TablePosition};
+use crate::engine::segment::{
+    EntryVisitor, Segment, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row,
+};
+use crate::sorted::SortedBlock;
+use crate::{Error, Span};
+use std::ops::Range;
+use std::sync::Arc;
+
+/// The pairs of a segment of a memtable's block, and the most of a run in such a block.
+const BLOCK_SEGMENT_PAIRS: usize = 1_024;
+const MAX_BLOCK_RUN_PAIRS: usize = 32;
+
+/// The segment in which a lane is, so that the cache is asked once for each.
+#[derive(Default)]
+pub(super) struct LaneSegment {
+    /// The origin, and the position of the segment in it.
+    place: Option<(SegmentOrigin, u64)>,
+    segment: Option<Arc<Segment>>,
+}
+
+impl LaneSegment {
+    /// The cached segment around a plain row of a table.
+    pub(super) fn in_table(
+        &mut self,
+        cache: &Arc<SegmentCache>,
+        position: &TablePosition<'_>,
+        key: &[u8],
+    ) -> Option<&Arc<Segment>> {
+        let (origin, number) = (SegmentOrigin::Table(position.table.id), position.segment_number());
+        if self.place.replace((origin, number)) != Some((origin, number)) {
+            let entries = Box::new(TableSegment { table: position.table.clone(), number });
+            let name = SegmentName::new(origin, &number.to_le_bytes());
+            self.segment = cache.open(name, (key, position.block_offset), entries).map(Arc::new);
+        }
+        self.segment.as_ref()
+    }
+
+    /// The cached segment around the current pair of a memtable's block.
+    pub(super) fn in_block(&mut self, cache: &Arc<SegmentCache>, part: &BlockPart) -> Option<&Arc<Segment>> {
+        let (block, places, batch) = part;
+        let first = (places.start - 1) / BLOCK_SEGMENT_PAIRS * BLOCK_SEGMENT_PAIRS;
+        // A batch may write several blocks. The cursor keeps them alive, so the addresses of their keys differ.
+        let (origin, first_key) = (SegmentOrigin::Batch(*batch), block.key(first));
+        let place = (origin, first_key.as_ptr().addr() as u64);
+        if self.place.replace(place) != Some(place) {
+            let end = block.count().min(first + BLOCK_SEGMENT_PAIRS);
+            let entries = Box::new(BlockSegment { block: block.clone(), end });
+            // No batch writes a key twice.
+            let name = SegmentName::new(origin, first_key);
+            self.segment = cache.open(name, (block.key(places.start - 1), 0), entries).map(Arc::new);
+        }
+        self.segment.as_ref()
+    }
+}
+
+/// Advances a lane over the next plain rows of a memtable's block, if they are below `bound`, and appends their positions.
+pub(super) fn read_block_rows(
+    (block, places, _): &mut BlockPart,
+    entry: &mut MergeInputEntry,
+    (bound, id_limit): (Option<&[u8]>, u64),
+    rows: &mut Vec<Range<usize>>,
+) {
+    let end = places.end.min(places.start + MAX_BLOCK_RUN_PAIRS);
+    if bound.is_some_and(|bound| block.key(end - 1) >= bound) {
+        return;
+    }
+    while places.start < end {
+        let value = block.value_range(places.start);
+        let Some(row) = visible_row(block.bytes(), value, id_limit) else { break };
+        rows.push(row);
+        places.start += 1;
+    }
+    block.key(places.start - 1).clone_into(&mut entry.key);
+}
+
+/// The position of the row in a value, if it is a plain row with an ID below `id_limit`.
+#[inline]
+pub(super) fn visible_row(block: &[u8], value: Range<usize>, id_limit: u64) -> Option<Range<usize>> {
+    let (id, row) = split_plain_row(block.get(value.clone())?)?;
+    (id < id_limit).then_some(value.end - row.len()..value.end)
+}
+
+struct TableSegment {
+    table: Arc<Table>,
+    number: u64,
+}
+
+impl SegmentEntries for TableSegment {
+    fn visit(&self, start: &[u8], visitor: EntryVisitor<'_>) -> Result<(), Error> {
+        let rest = Span { start: start.to_vec(), ..Span::all() };
+        let (mut cursor, mut entry) = (TableCursor::new(vec![(self.table.clone(), rest)]), MergeInputEntry::default());
+        while cursor.advance(&mut entry)?
+            && cursor.position().is_some_and(|position| position.segment_number() == self.number)
+            && visitor(&entry.key, entry.value.clone().map(|value| &entry.block[value]))
+        {}
+        Ok(())
+    }
+}
+
+struct BlockSegment {
+    block: SortedBlock,
+    end: usize,
+}
+
+impl SegmentEntries for BlockSegment {
+    fn visit(&self, start: &[u8], visitor: EntryVisitor<'_>) -> Result<(), Error> {
+        for place in self.block.count_below(start)..self.end {
+            if !visitor(self.block.key(place), Some(self.block.value(place))) {
+                break;
+            }
+        }
+        Ok(())
+    }
+}

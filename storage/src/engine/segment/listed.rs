@@ -1,0 +1,99 @@
+//! Segments of an engine whose entries change in place, as those in memory do.
+//!
+//! The cursor lists the next plain rows, and names them by their keys and IDs: a version never changes, so equal names mean
+//! equal rows. A list ends after a key whose hash says so. Then a write changes one segment, and not all that follow.
+
+use super::{EntryVisitor, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row};
+use super::{MAX_RUN_BYTES, MAX_RUN_ROWS, MIN_RUN_ROWS};
+use crate::Error;
+use crate::engine::{Pair, PairCursor, Pairs, Run, RunKinds};
+use std::iter::Peekable;
+use std::sync::Arc;
+
+/// One key in two to this power ends a list.
+const LIST_END_HASH_BITS: u32 = 10;
+
+/// A cursor over owned pairs, which lends those that it has listed before as segments.
+pub(in crate::engine) struct ListingCursor<'a> {
+    pairs: Peekable<Pairs<'a>>,
+    cache: &'a Arc<SegmentCache>,
+    /// The rows of a run have IDs below this.
+    id_limit: u64,
+    /// The last list, and how many of its pairs have been lent.
+    listed: Arc<Vec<Pair>>,
+    lent: usize,
+    current: Option<Pair>,
+}
+
+impl<'a> ListingCursor<'a> {
+    pub(in crate::engine) fn new(pairs: Pairs<'a>, cache: &'a Arc<SegmentCache>, id_limit: u64) -> ListingCursor<'a> {
+        ListingCursor { pairs: pairs.peekable(), cache, id_limit, listed: Arc::default(), lent: 0, current: None }
+    }
+
+    /// Lists the next plain rows, and returns their name.
+    fn list_rows(&mut self) -> Vec<u8> {
+        let is_plain = |pair: &Result<Pair, Error>| {
+            pair.as_ref().is_ok_and(|(_, value)| split_plain_row(value).is_some_and(|(id, _)| id < self.id_limit))
+        };
+        let (mut listed, mut name, mut bytes) = (Vec::new(), Vec::new(), 0);
+        while let Some(Ok((key, value))) = self.pairs.next_if(is_plain) {
+            name.extend_from_slice(&(key.len() as u32).to_le_bytes());
+            name.extend_from_slice(&key);
+            name.extend_from_slice(&value[..size_of::<u64>()]);
+            bytes += key.len() + value.len();
+            let is_last = ends_list(&key) || listed.len() + 1 == MAX_RUN_ROWS || bytes >= MAX_RUN_BYTES;
+            listed.push((key, value));
+            if is_last {
+                break;
+            }
+        }
+        if !listed.is_empty() {
+            (self.listed, self.lent) = (Arc::new(listed), 0);
+        }
+        name
+    }
+}
+
+impl PairCursor for ListingCursor<'_> {
+    fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
+        let pair = if self.lent < self.listed.len() {
+            self.lent += 1;
+            self.listed.get(self.lent - 1)
+        } else {
+            self.current = self.pairs.next().transpose()?;
+            self.current.as_ref()
+        };
+        Ok(pair.map(|(key, value)| (&key[..], &value[..])))
+    }
+
+    fn next_run(&mut self, kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
+        if kinds.segments && self.lent == self.listed.len() {
+            let name = self.list_rows();
+            if self.listed.len() - self.lent >= MIN_RUN_ROWS
+                && let name = SegmentName::new(SegmentOrigin::Versions, &name)
+                && let Some(segment) = self.cache.open(name, (&self.listed[0].0, 0), Box::new(self.listed.clone()))
+            {
+                self.lent = self.listed.len();
+                return Ok(Some(Run::Segment(Arc::new(segment), 0..self.lent)));
+            }
+        }
+        Ok(self.next_pair()?.map(|(key, value)| Run::Pair(key, value)))
+    }
+}
+
+impl SegmentEntries for Arc<Vec<Pair>> {
+    fn visit(&self, start: &[u8], visitor: EntryVisitor<'_>) -> Result<(), Error> {
+        for (key, value) in &self[self.partition_point(|(key, _)| key[..] < *start)..] {
+            if !visitor(key, Some(value)) {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// A multiplicative hash of the key's last bytes. Keys that defeat it only make lists shorter or end them at their limit.
+fn ends_list(key: &[u8]) -> bool {
+    let tail = key.last_chunk().map_or(0, |tail| u64::from_be_bytes(*tail));
+    (tail | 1 << 63).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (u64::BITS - LIST_END_HASH_BITS) == 0
+}
