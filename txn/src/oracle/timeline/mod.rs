@@ -6,7 +6,7 @@
 //!                                            ├─── c ───►     the clock was set back
 //! ```
 //! A user means a time as the oracle's clock *showed* it, or the *true* time, which `stretches.rs` works out. A time
-//! that fits several moments is refused as ambiguous, unless they lie within the skew of clocks. There are two
+//! that fits several moments is refused as ambiguous, unless the skew of clocks explains them. There are two
 //! exceptions: the present stretch wins over all others, and a stretch whose clock counts as right wins over gaps.
 //! Apart from these, the timeline promises the following, and `tests.rs` checks it on random histories:
 //!
@@ -42,6 +42,13 @@ pub enum UnknownTime {
     Future,
 }
 
+/// A running time that a wall time may mean, if it was read from a clock with this offset.
+#[derive(Clone, Copy, Debug)]
+struct Fit {
+    time: u64,
+    offset: i64,
+}
+
 /// The stretches up to the present.
 #[derive(Debug)]
 pub(super) struct Timeline {
@@ -53,8 +60,18 @@ impl Timeline {
     /// The timeline of these steps at the running time `now`. Without steps, running times are wall times.
     pub fn new(steps: &[ClockStep], now: u64) -> Timeline {
         let mut earlier = stretches_of(steps, now);
-        let whole = Stretch::new(ClockStep { start: 0, offset: 0, kind: StepKind::Takeover }, now);
-        Timeline { present: earlier.pop().unwrap_or(whole), earlier }
+        let whole = Stretch::new(
+            ClockStep {
+                start: 0,
+                offset: 0,
+                kind: StepKind::Takeover,
+            },
+            now,
+        );
+        Timeline {
+            present: earlier.pop().unwrap_or(whole),
+            earlier,
+        }
     }
 
     pub fn running_now(&self) -> u64 {
@@ -62,7 +79,9 @@ impl Timeline {
     }
 
     pub fn wall_now(&self) -> u64 {
-        self.present.end.saturating_add_signed(self.present.shown_offset)
+        self.present
+            .end
+            .saturating_add_signed(self.present.shown_offset)
     }
 
     /// The running time that a wall time means. One that is ahead by less than the skew of clocks means now.
@@ -70,25 +89,48 @@ impl Timeline {
         if wall.saturating_sub(self.wall_now()) > MAX_CLOCK_SKEW_MICROS {
             return Err(UnknownTime::Future);
         }
-        if let Some(time) = self.present.moment_of(wall.min(self.wall_now()), self.present.shown_offset) {
+        if let Some(time) = self
+            .present
+            .moment_of(wall.min(self.wall_now()), self.present.shown_offset)
+        {
             return Ok(time);
         }
-        if self.earlier.iter().any(|stretch| stretch.may_have_true_time(wall)) {
+        if self
+            .earlier
+            .iter()
+            .any(|stretch| stretch.may_have_true_time(wall))
+        {
             return Err(UnknownTime::Ambiguous);
         }
 
-        let moments_in = |it: &Stretch| [it.shown_offset, it.true_offset].map(|offset| it.moment_of(wall, offset));
-        let mut moments = Vec::from_iter(self.earlier.iter().flat_map(moments_in).flatten());
+        let mut fits = Vec::new();
+        for stretch in &self.earlier {
+            let fit = |offset| {
+                Some(Fit {
+                    time: stretch.moment_of(wall, offset)?,
+                    offset,
+                })
+            };
+            fits.extend(
+                [stretch.shown_offset, stretch.true_offset]
+                    .into_iter()
+                    .filter_map(fit),
+            );
+        }
         if self.may_be_in_gap(wall) {
             let steps = self.earlier.iter().zip(self.stretches().skip(1));
-            moments.extend(steps.filter(|(before, after)| gap_has(before, after, wall)).map(|(before, _)| before.end));
+            fits.extend(steps.flat_map(|(before, after)| fits_in_gap(before, after, wall)));
         }
-        unique_moment(&moments)
+        unique_moment(&fits)
     }
 
     /// Whether the oracle remembers a right clock before this time, and none that showed it.
     fn may_be_in_gap(&self, wall: u64) -> bool {
-        let right = || self.earlier.iter().filter(|stretch| stretch.counts_as_right());
+        let right = || {
+            self.earlier
+                .iter()
+                .filter(|stretch| stretch.counts_as_right())
+        };
         right().any(|it| it.start <= to_running_time(wall, it.shown_offset))
             && right().all(|it| it.moment_of(wall, it.shown_offset).is_none())
     }
@@ -109,8 +151,12 @@ impl Timeline {
 
     /// The wall time of a mark. Dates never fall, so a stretch is cut off where a later one begins.
     pub fn date_of(&self, time: u64) -> u64 {
-        let stretch = self.earlier.get(self.earlier.partition_point(|it| it.end < time)).unwrap_or(&self.present);
-        time.saturating_add_signed(stretch.true_offset).min(stretch.latest_date)
+        let stretch = self
+            .earlier
+            .get(self.earlier.partition_point(|it| it.end < time))
+            .unwrap_or(&self.present);
+        time.saturating_add_signed(stretch.true_offset)
+            .min(stretch.latest_date)
     }
 
     fn stretches(&self) -> impl DoubleEndedIterator<Item = &Stretch> {
@@ -118,22 +164,44 @@ impl Timeline {
     }
 }
 
-/// Whether `wall` may have been the shown or the true time between two stretches.
-fn gap_has(before: &Stretch, after: &Stretch, wall: u64) -> bool {
-    let is_between = |from: i64, to: i64| {
-        before.end.saturating_add_signed(from) < wall && wall < after.start.saturating_add_signed(to)
+/// The end of `before`, if `wall` may have been the shown or the true time between the two stretches.
+fn fits_in_gap(before: &Stretch, after: &Stretch, wall: u64) -> impl Iterator<Item = Fit> {
+    let fit = |from: i64, to: i64| {
+        let is_between = before.end.saturating_add_signed(from) < wall
+            && wall < after.start.saturating_add_signed(to);
+        is_between.then_some(Fit {
+            time: before.end,
+            offset: from,
+        })
     };
     // A step is dated to the last known moment before it, so the clock has gone on for a little longer.
-    let went_on_until = before.shown_offset.saturating_add_unsigned(MAX_CLOCK_SKEW_MICROS);
+    let went_on_until = before
+        .shown_offset
+        .saturating_add_unsigned(MAX_CLOCK_SKEW_MICROS);
     let shown_until = match after.kind {
         StepKind::Takeover => went_on_until.max(after.shown_offset),
         StepKind::Jump => went_on_until,
     };
-    is_between(before.shown_offset, shown_until) || is_between(before.true_offset, after.true_offset)
+    [
+        fit(before.shown_offset, shown_until),
+        fit(before.true_offset, after.true_offset),
+    ]
+    .into_iter()
+    .flatten()
 }
 
-/// The last of some running times, if there are any and all lie within the skew of clocks.
-fn unique_moment(times: &[u64]) -> Result<u64, UnknownTime> {
-    let (first, last) = times.iter().min().zip(times.iter().max()).ok_or(UnknownTime::Forgotten)?;
-    if last - first <= MAX_CLOCK_SKEW_MICROS { Ok(*last) } else { Err(UnknownTime::Ambiguous) }
+/// The last of the moments, if there are any and they differ only as the clocks of two nodes may.
+fn unique_moment(fits: &[Fit]) -> Result<u64, UnknownTime> {
+    let last = fits
+        .iter()
+        .max_by_key(|fit| fit.time)
+        .ok_or(UnknownTime::Forgotten)?;
+    let agrees = |fit: &Fit| {
+        (last.time - fit.time).max(last.offset.abs_diff(fit.offset)) <= MAX_CLOCK_SKEW_MICROS
+    };
+    if fits.iter().all(agrees) {
+        Ok(last.time)
+    } else {
+        Err(UnknownTime::Ambiguous)
+    }
 }
