@@ -9,9 +9,13 @@
 use super::wire::{
     SlotSource, constant_values, decode_values, encode_values, malformed_output_error, put_item, source_of, take_item,
 };
+use crate::column::vector::{NullMask, WordKind};
 use crate::column::{ColumnBatch, ColumnVector, KeyFilter, SortDirection, TextColumn, WordColumn, mark_slots};
 use crate::eval::Env;
 use crate::keys::ScanLayout;
+use bincode::de::{Decoder, read::Reader};
+use bincode::enc::{Encoder, write::Writer};
+use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::codec;
@@ -82,10 +86,43 @@ pub(super) enum PushdownOutputKind {
 #[derive(Encode, Decode)]
 enum WireVector {
     Nulls,
-    Words(WordColumn),
+    Words(WordKind, WireWords, NullMask),
     Texts(TextColumn),
     Values(Vec<u8>),
 }
+
+/// Has the encoding of a `Vec<i64>`, but is copied in blocks, where the codec would check its limits for every word.
+struct WireWords(Vec<i64>);
+
+const WORDS_PER_BLOCK: usize = 128;
+
+impl Encode for WireWords {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        self.0.len().encode(encoder)?;
+        let mut block = [[0; 8]; WORDS_PER_BLOCK];
+        for words in self.0.chunks(WORDS_PER_BLOCK) {
+            block.iter_mut().zip(words).for_each(|(bytes, word)| *bytes = word.to_le_bytes());
+            encoder.writer().write(block[..words.len()].as_flattened())?;
+        }
+        Ok(())
+    }
+}
+
+impl<C> Decode<C> for WireWords {
+    fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<WireWords, DecodeError> {
+        let count = usize::decode(decoder)?;
+        decoder.claim_container_read::<i64>(count)?;
+        let (mut words, mut block) = (Vec::with_capacity(count), [[0; 8]; WORDS_PER_BLOCK]);
+        while words.len() < count {
+            let block = &mut block[..WORDS_PER_BLOCK.min(count - words.len())];
+            decoder.reader().read(block.as_flattened_mut())?;
+            words.extend(block.iter().map(|bytes| i64::from_le_bytes(*bytes)));
+        }
+        Ok(WireWords(words))
+    }
+}
+
+bincode::impl_borrow_decode!(WireWords);
 
 /// A program at the gateway.
 pub struct ColumnProgram {
@@ -232,7 +269,7 @@ pub(super) fn put_batch(batch: ColumnBatch, output: &mut Vec<u8>) {
     let column = |column: ColumnVector| match column {
         ColumnVector::Repeated(Value::Null, _) => WireVector::Nulls,
         ColumnVector::Repeated(value, rows) => WireVector::Values(encode_values(vec![value; rows])),
-        ColumnVector::Words(words) => WireVector::Words(words),
+        ColumnVector::Words(WordColumn { kind, words, nulls }) => WireVector::Words(kind, WireWords(words), nulls),
         ColumnVector::Texts(texts) => WireVector::Texts(texts),
         ColumnVector::Values(values) => WireVector::Values(encode_values(values)),
     };
@@ -250,7 +287,9 @@ fn decode_batch(bytes: &[u8]) -> Option<ColumnBatch> {
     let column = |column: WireVector| {
         let column = match column {
             WireVector::Nulls => ColumnVector::nulls(count),
-            WireVector::Words(words) => words.nulls.is_within(count).then_some(ColumnVector::Words(words))?,
+            WireVector::Words(kind, WireWords(words), nulls) => {
+                nulls.is_within(count).then_some(ColumnVector::Words(WordColumn { kind, words, nulls }))?
+            }
             WireVector::Texts(texts) => texts.is_valid().then_some(ColumnVector::Texts(texts))?,
             WireVector::Values(bytes) => decode_values(&bytes)?.into_iter().collect(),
         };
@@ -262,6 +301,16 @@ fn decode_batch(bytes: &[u8]) -> Option<ColumnBatch> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn words_have_the_encoding_of_a_vector() {
+        let words: Vec<i64> = (-150..150).map(|word| word << 40 | 7).collect();
+        let bytes = codec::encode(&words);
+        assert_eq!(codec::encode(&WireWords(words.clone())), bytes);
+        assert_eq!(codec::decode::<WireWords>(&bytes, bytes.len()).unwrap().0, words);
+        assert!(codec::decode::<WireWords>(&bytes[..bytes.len() - 1], bytes.len()).is_err());
+        assert!(codec::decode::<WireWords>(&codec::encode(&u64::MAX), 8).is_err());
+    }
 
     #[test]
     fn a_top_n_with_checks_waits_for_its_version() {

@@ -11,6 +11,7 @@
 
 use crate::column::texts::TextColumn;
 use crate::column::vector::{ColumnVector, WordKind};
+use multiversion::multiversion;
 use quorate_types::Value;
 use std::borrow::Cow;
 
@@ -76,7 +77,7 @@ impl KeyForm {
             ColumnVector::Repeated(value, _) => KeyForm::of(&ColumnVector::from_iter([value.clone()])),
             ColumnVector::Words(words) if words.kind.is_integer() => Some(KeyForm::Word(WordKind::Int8)),
             ColumnVector::Words(words) => Some(KeyForm::Word(words.kind)),
-            ColumnVector::Texts(texts) => Some(KeyForm::Text(longest_string(texts).div_ceil(8).max(1))),
+            ColumnVector::Texts(texts) => Some(KeyForm::Text(longest_string(texts.buffer().1).div_ceil(8).max(1))),
             ColumnVector::Values(values) => values.iter().try_fold(KeyForm::Null, |form, value| match value {
                 Value::Uuid(_) => Some(KeyForm::Uuid),
                 Value::Null => Some(form),
@@ -139,9 +140,14 @@ fn canonical_double(word: i64) -> i64 {
     if number.is_nan() { f64::NAN } else { number }.to_bits().cast_signed()
 }
 
-fn longest_string(texts: &TextColumn) -> usize {
-    let (_, bounds) = texts.buffer();
-    bounds[1..].iter().zip(bounds).fold(0, |longest, (end, start)| longest.max((end - start) as u32)) as usize
+#[multiversion(targets("x86_64+avx2"))]
+fn longest_string(bounds: &[usize]) -> usize {
+    let mut longest = 0;
+    for row in 1..bounds.len() {
+        // Vector instructions have a maximum of 32 bits, but none of 64.
+        longest = longest.max((bounds[row] - bounds[row - 1]) as u32);
+    }
+    longest as usize
 }
 
 /// The eight bytes from `offset` on of each string.
@@ -149,6 +155,9 @@ fn string_words(texts: &TextColumn, offset: usize) -> Vec<i64> {
     /// By the number of bytes that are kept.
     const MASKS: [i64; 9] =
         [0, 0xff, 0xffff, 0xff_ffff, (1 << 32) - 1, (1 << 40) - 1, (1 << 48) - 1, (1 << 56) - 1, -1];
+    if let (Some(bytes), 0) = (texts.single_bytes(), offset) {
+        return bytes.iter().map(|byte| i64::from(*byte)).collect();
+    }
     let (bytes, bounds) = texts.buffer();
     let word = |(end, start): (&usize, &usize)| {
         let start = (start + offset).min(*end);
@@ -158,5 +167,9 @@ fn string_words(texts: &TextColumn, offset: usize) -> Vec<i64> {
             None => bytes[start..*end].iter().rfold(0, |word, byte| word << 8 | i64::from(*byte)),
         }
     };
-    bounds[1..].iter().zip(bounds).map(word).collect()
+    let mut words = vec![0; texts.count()];
+    for (into, bounds) in words.iter_mut().zip(bounds[1..].iter().zip(bounds)) {
+        *into = word(bounds);
+    }
+    words
 }
