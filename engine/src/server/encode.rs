@@ -10,7 +10,13 @@ use quorate_exec::{RowReader, UndecodedCell, UndecodedRows};
 use quorate_net::inline;
 use quorate_storage::invariant;
 use quorate_types::error::Result;
+use quorate_types::numeric::View;
 use quorate_types::{Type, TypeContext, Value};
+
+/// The greatest scale at which a number of 64 bits has at most 19 digits.
+const MAX_SMALL_SCALE: u16 = 18;
+/// Those digits, a point and a sign.
+const MAX_NUMBER_BYTES: usize = 21;
 
 /// The columns of a result, and how their values are written.
 pub(super) struct RowLayout<'a> {
@@ -137,6 +143,13 @@ impl MessageWriter {
         }
         match reader.cell(index)? {
             UndecodedCell::Text(text) => self.put_length_prefixed(text),
+            // Undecoded rows have no named types, whose text could differ. Digits are the same in every encoding.
+            UndecodedCell::Value(value)
+                if matches!(layout.formats.get(index), WireFormat::Text)
+                    && let Some((coefficient, scale)) = as_small_number(&value) =>
+            {
+                put_number(coefficient, scale, &mut self.buffer);
+            }
             UndecodedCell::Value(value) => {
                 let ty = column_type(&layout.columns[index], layout.declared, index);
                 self.value(&value, &ty, layout.formats.get(index), layout.context);
@@ -190,6 +203,43 @@ impl MessageWriter {
         }
         let length = (self.buffer.len() - start - 4) as u32;
         self.buffer[start..start + 4].copy_from_slice(&length.to_be_bytes());
+    }
+}
+
+/// Appends the text of `coefficient` with `scale` digits after the point, preceded by its length. Most cells of a long result
+/// are such numbers, and the general way through a `String` costs several times as much.
+fn put_number(coefficient: i64, scale: u16, out: &mut Vec<u8>) {
+    let (mut text, mut rest) = ([0; MAX_NUMBER_BYTES], coefficient.unsigned_abs());
+    let (mut start, mut digits) = (text.len(), 0);
+    while rest > 0 || digits <= scale {
+        if digits == scale && scale > 0 {
+            start -= 1;
+            text[start] = b'.';
+        }
+        start -= 1;
+        text[start] = b'0' + (rest % 10) as u8;
+        (rest, digits) = (rest / 10, digits + 1);
+    }
+    if coefficient < 0 {
+        start -= 1;
+        text[start] = b'-';
+    }
+    out.extend_from_slice(&((text.len() - start) as u32).to_be_bytes());
+    out.extend_from_slice(&text[start..]);
+}
+
+/// Coefficient and scale of a value that [`put_number`] can write.
+#[inline]
+fn as_small_number(value: &Value) -> Option<(i64, u16)> {
+    match value {
+        Value::Int2(number) => Some((i64::from(*number), 0)),
+        Value::Int4(number) => Some((i64::from(*number), 0)),
+        Value::Int8(number) => Some((*number, 0)),
+        Value::Numeric(number) => match number.view() {
+            View::Small(coefficient, scale @ ..=MAX_SMALL_SCALE) => Some((i64::try_from(coefficient).ok()?, scale)),
+            _ => None,
+        },
+        _ => None,
     }
 }
 

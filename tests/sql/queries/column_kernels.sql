@@ -211,6 +211,21 @@ SELECT max(1 / ratio) FROM edge WHERE ratio = 0
 ----
 ERROR 22012: division by zero
 
+-- Numbers that a client gets straight from stored rows.
+CREATE TABLE printed (id int PRIMARY KEY, wide bigint, amount numeric);
+INSERT INTO printed VALUES (-1, -9223372036854775808, -9.223372036854775808), (0, 0, 0.00), (1, 10, -0.05), (2, NULL, 1e-19), (3, 7, 1e19);
+SELECT * FROM printed ORDER BY id
+----
+CREATE TABLE
+INSERT 0 5
+id | wide | amount
+-1 | -9223372036854775808 | -9.223372036854775808
+0 | 0 | 0.00
+1 | 10 | -0.05
+2 | NULL | 0.0000000000000000001
+3 | 7 | 10000000000000000000
+SELECT 5
+
 -- Sorts of rows abbreviate their first key: ties in eight bytes, NULLs beside the ends of bigint, and padding.
 SET column_batch_rows = 0;
 SELECT md5(string_agg(id::text, ',' ORDER BY way, id DESC)), md5(string_agg(id::text, ',' ORDER BY wide + nullif(n, 0) * 0 DESC, id)),

@@ -100,6 +100,9 @@ impl RowMask {
 
     /// The elements of the selection `rows`, which has one for each row of the mask, that are in the subset.
     pub fn select(&self, rows: &[u32]) -> Vec<u32> {
+        if self.count_ones() == rows.len() {
+            return rows.to_vec();
+        }
         let mut selected = self.positions();
         // A selection ascends, so it has no gap if it ends with its own position.
         if rows.last().is_some_and(|last| *last as usize != rows.len() - 1) {

@@ -256,8 +256,17 @@ impl<'r> StoredCursor<'r> {
             _ => return None,
         };
         // ASCII is far cheaper to recognize than UTF-8.
-        bytes.is_ascii().then_some((bytes, blanks as usize))
+        is_ascii(bytes).then_some((bytes, blanks as usize))
     }
+}
+
+/// Like `<[u8]>::is_ascii`, which takes three instructions for each byte of a short string.
+#[inline]
+fn is_ascii(bytes: &[u8]) -> bool {
+    let Some(last) = bytes.last_chunk::<8>() else { return bytes.is_ascii() };
+    let bits =
+        bytes.as_chunks().0.iter().fold(u64::from_le_bytes(*last), |bits, word| bits | u64::from_le_bytes(*word));
+    bits & 0x8080_8080_8080_8080 == 0
 }
 
 fn corrupt_row_error() -> Error {
