@@ -60,18 +60,8 @@ impl Timeline {
     /// The timeline of these steps at the running time `now`. Without steps, running times are wall times.
     pub fn new(steps: &[ClockStep], now: u64) -> Timeline {
         let mut earlier = stretches_of(steps, now);
-        let whole = Stretch::new(
-            ClockStep {
-                start: 0,
-                offset: 0,
-                kind: StepKind::Takeover,
-            },
-            now,
-        );
-        Timeline {
-            present: earlier.pop().unwrap_or(whole),
-            earlier,
-        }
+        let whole = Stretch::new(ClockStep { start: 0, offset: 0, kind: StepKind::Takeover }, now);
+        Timeline { present: earlier.pop().unwrap_or(whole), earlier }
     }
 
     pub fn running_now(&self) -> u64 {
@@ -79,9 +69,7 @@ impl Timeline {
     }
 
     pub fn wall_now(&self) -> u64 {
-        self.present
-            .end
-            .saturating_add_signed(self.present.shown_offset)
+        self.present.end.saturating_add_signed(self.present.shown_offset)
     }
 
     /// The running time that a wall time means. One that is ahead by less than the skew of clocks means now.
@@ -89,33 +77,17 @@ impl Timeline {
         if wall.saturating_sub(self.wall_now()) > MAX_CLOCK_SKEW_MICROS {
             return Err(UnknownTime::Future);
         }
-        if let Some(time) = self
-            .present
-            .moment_of(wall.min(self.wall_now()), self.present.shown_offset)
-        {
+        if let Some(time) = self.present.moment_of(wall.min(self.wall_now()), self.present.shown_offset) {
             return Ok(time);
         }
-        if self
-            .earlier
-            .iter()
-            .any(|stretch| stretch.may_have_true_time(wall))
-        {
+        if self.earlier.iter().any(|stretch| stretch.may_have_true_time(wall)) {
             return Err(UnknownTime::Ambiguous);
         }
 
         let mut fits = Vec::new();
         for stretch in &self.earlier {
-            let fit = |offset| {
-                Some(Fit {
-                    time: stretch.moment_of(wall, offset)?,
-                    offset,
-                })
-            };
-            fits.extend(
-                [stretch.shown_offset, stretch.true_offset]
-                    .into_iter()
-                    .filter_map(fit),
-            );
+            let fit = |offset| Some(Fit { time: stretch.moment_of(wall, offset)?, offset });
+            fits.extend([stretch.shown_offset, stretch.true_offset].into_iter().filter_map(fit));
         }
         if self.may_be_in_gap(wall) {
             let steps = self.earlier.iter().zip(self.stretches().skip(1));
@@ -126,11 +98,7 @@ impl Timeline {
 
     /// Whether the oracle remembers a right clock before this time, and none that showed it.
     fn may_be_in_gap(&self, wall: u64) -> bool {
-        let right = || {
-            self.earlier
-                .iter()
-                .filter(|stretch| stretch.counts_as_right())
-        };
+        let right = || self.earlier.iter().filter(|stretch| stretch.counts_as_right());
         right().any(|it| it.start <= to_running_time(wall, it.shown_offset))
             && right().all(|it| it.moment_of(wall, it.shown_offset).is_none())
     }
@@ -151,12 +119,8 @@ impl Timeline {
 
     /// The wall time of a mark. Dates never fall, so a stretch is cut off where a later one begins.
     pub fn date_of(&self, time: u64) -> u64 {
-        let stretch = self
-            .earlier
-            .get(self.earlier.partition_point(|it| it.end < time))
-            .unwrap_or(&self.present);
-        time.saturating_add_signed(stretch.true_offset)
-            .min(stretch.latest_date)
+        let stretch = self.earlier.get(self.earlier.partition_point(|it| it.end < time)).unwrap_or(&self.present);
+        time.saturating_add_signed(stretch.true_offset).min(stretch.latest_date)
     }
 
     fn stretches(&self) -> impl DoubleEndedIterator<Item = &Stretch> {
@@ -167,41 +131,21 @@ impl Timeline {
 /// The end of `before`, if `wall` may have been the shown or the true time between the two stretches.
 fn fits_in_gap(before: &Stretch, after: &Stretch, wall: u64) -> impl Iterator<Item = Fit> {
     let fit = |from: i64, to: i64| {
-        let is_between = before.end.saturating_add_signed(from) < wall
-            && wall < after.start.saturating_add_signed(to);
-        is_between.then_some(Fit {
-            time: before.end,
-            offset: from,
-        })
+        let is_between = before.end.saturating_add_signed(from) < wall && wall < after.start.saturating_add_signed(to);
+        is_between.then_some(Fit { time: before.end, offset: from })
     };
     // A step is dated to the last known moment before it, so the clock has gone on for a little longer.
-    let went_on_until = before
-        .shown_offset
-        .saturating_add_unsigned(MAX_CLOCK_SKEW_MICROS);
+    let went_on_until = before.shown_offset.saturating_add_unsigned(MAX_CLOCK_SKEW_MICROS);
     let shown_until = match after.kind {
         StepKind::Takeover => went_on_until.max(after.shown_offset),
         StepKind::Jump => went_on_until,
     };
-    [
-        fit(before.shown_offset, shown_until),
-        fit(before.true_offset, after.true_offset),
-    ]
-    .into_iter()
-    .flatten()
+    [fit(before.shown_offset, shown_until), fit(before.true_offset, after.true_offset)].into_iter().flatten()
 }
 
 /// The last of the moments, if there are any and they differ only as the clocks of two nodes may.
 fn unique_moment(fits: &[Fit]) -> Result<u64, UnknownTime> {
-    let last = fits
-        .iter()
-        .max_by_key(|fit| fit.time)
-        .ok_or(UnknownTime::Forgotten)?;
-    let agrees = |fit: &Fit| {
-        (last.time - fit.time).max(last.offset.abs_diff(fit.offset)) <= MAX_CLOCK_SKEW_MICROS
-    };
-    if fits.iter().all(agrees) {
-        Ok(last.time)
-    } else {
-        Err(UnknownTime::Ambiguous)
-    }
+    let last = fits.iter().max_by_key(|fit| fit.time).ok_or(UnknownTime::Forgotten)?;
+    let agrees = |fit: &Fit| (last.time - fit.time).max(last.offset.abs_diff(fit.offset)) <= MAX_CLOCK_SKEW_MICROS;
+    if fits.iter().all(agrees) { Ok(last.time) } else { Err(UnknownTime::Ambiguous) }
 }
