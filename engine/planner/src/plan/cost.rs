@@ -61,6 +61,22 @@ pub fn key_filter_cost_factor(share: f64) -> f64 {
     DROPPED_ROW_COST_FACTOR + (1.0 - DROPPED_ROW_COST_FACTOR) * share.min(1.0)
 }
 
+/// The rows of a span that cost their full price, since they come in a first page or pay for starting the program.
+const ROWS_BEFORE_COLUMNS: f64 = 1_024.0;
+/// The relative cost of a row, and of a condition, in a long scan. A row of cached columns costs less than this, and one
+/// from a file more; but then a key costs more too, since it reads a block.
+const COLUMN_COST_FACTOR: f64 = 0.2;
+
+/// The rows of some spans that a scan reads in columns.
+pub fn rows_in_columns(rows: f64, spans: f64) -> f64 {
+    (rows - spans * ROWS_BEFORE_COLUMNS).max(0.0)
+}
+
+/// The cost of such a row with its conditions, from the price of a single `row`.
+pub fn column_row_cost(row: f64, conditions: f64) -> f64 {
+    COLUMN_COST_FACTOR * (row + conditions * CONDITION_COST)
+}
+
 /// The prices of reading one table.
 #[derive(Clone, Copy)]
 pub struct ScanCosts {

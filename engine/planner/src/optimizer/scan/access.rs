@@ -335,9 +335,16 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     let (rows, filters) = (rows.max(passing), unused.len() as f64);
     let (prices, is_measured) = (wish.profile.scan_costs(), wish.profile.statistics.is_some());
     let each = if is_primary { prices.row } else { prices.entry } + if fetch { prices.key } else { 0.0 };
+    let span_count = seeks;
     let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
-    let whole = seeks + rows * (each + filters * cost::CONDITION_COST);
     let first = if wish.saving == ScanSaving::SkipScan && filters > 0.0 { None } else { wish.first };
+    // Only a long ascending scan that is read to its end runs in columns.
+    let may_use_columns =
+        is_measured && !fetch && !provided.reverse && first.is_none() && !wish.equal_only && !wish.keeps_keys;
+    let in_columns = if may_use_columns { cost::rows_in_columns(rows, span_count) } else { 0.0 };
+    let whole = seeks
+        + (rows - in_columns) * (each + filters * cost::CONDITION_COST)
+        + in_columns * cost::column_row_cost(each, filters);
     // With a prefix of the order, the scan ends after the ties of the last wanted row.
     let is_prefix = (1..wish.order.len()).contains(&common_prefix_length(&provided.order, wish.order));
     let takes_prefix = wish.saving == ScanSaving::OrderPrefix && !wish.rules_off.has(OptimizerRule::IncrementalSort);
