@@ -37,7 +37,7 @@ async fn sum_after(world: &World, db: &Database, batch_rows: usize, writes: &str
     drop(world.witnessed().take());
     txn.rollback().await.unwrap();
 
-    // The scan begins with a piece, since the first row is not written.
+    // Leave out the reads of the writes, and the page with which a scan begins if its first range has any.
     let reads = world.witnessed().take().into_iter().flat_map(|txn| txn.seen.reads);
     let (pieces, pages): (Vec<_>, Vec<_>) =
         reads.skip_while(|read| read.reduced.is_none()).partition(|read| read.reduced.is_some());
@@ -50,7 +50,7 @@ async fn only_pages_at_own_writes_are_read_plainly() {
     let (world, db) = form().await;
     for batch_rows in BATCH_ROWS {
         // Neighbouring writes share a page.
-        let writes = "UPDATE t SET n = 11 WHERE id BETWEEN 100 AND 109; DELETE FROM t WHERE id = 3000";
+        let writes = "UPDATE t SET n = 11 WHERE id BETWEEN 2500 AND 2509; DELETE FROM t WHERE id = 5500";
         let (sum, reads) = sum_after(&world, &db, batch_rows, writes).await;
         assert_eq!(sum, ROWS + 100 - 1);
         assert!(reads.plain_rows < 3 * PAGE && reads.pages == 2 && reads.pieces >= 3, "{reads:?}");
@@ -76,8 +76,8 @@ fn a_piece_over_an_own_write_is_noticed() {
 #[tokio::test(start_paused = true)]
 async fn pages_and_pieces_leave_no_gap_in_the_read_set() {
     let (world, db) = form().await;
-    // The page has the rows from 1000 to 1255.
-    for id in [1, 999, 1001, 1255, 1256, ROWS, ROWS + 1] {
+    // The pages have the rows from 1 to 256, and from 1000 to 1511.
+    for id in [1, 256, 257, 999, 1001, 1511, 1512, ROWS, ROWS + 1] {
         let txn = db.begin().await.unwrap();
         txn.batch("UPDATE t SET n = n + 1 WHERE id = 1000; SELECT sum(n) FROM t").await.unwrap();
         db.batch(&format!("INSERT INTO t VALUES ({id}, 2) ON CONFLICT (id) DO UPDATE SET n = 2")).await.unwrap();

@@ -94,7 +94,7 @@ struct WaitingRange {
 
 #[derive(Debug)]
 struct RunningRange {
-    /// The end of its pieces: the first own write, or else `end`.
+    /// The end of its pieces: where a page with own writes begins, or else `end`.
     reduced_end: Vec<u8>,
     end: Vec<u8>,
     pieces: UnboundedReceiver<Result<PushdownOutput>>,
@@ -176,8 +176,12 @@ impl PushdownScan {
         txn: &Transaction,
     ) -> RunningRange {
         let router = txn.client.router();
-        let reduced_end =
+        let mut reduced_end =
             if planted("own-writes-reduced") { span.end.clone() } else { txn.writes.unwritten_until(&span) };
+        // The first page may well be the whole scan, and then a request for the rows before the write would be wasted.
+        if reduced_end < span.end && self.page_pairs == 0 && span.start == self.rest.start {
+            reduced_end.clone_from(&span.start);
+        }
         let reduced = Span { start: span.start, end: reduced_end.clone() };
 
         let (pieces, receiver) = unbounded_channel();
