@@ -76,8 +76,10 @@ impl MemoryStorage {
     /// An empty disk that can lose unsynced writes.
     #[must_use]
     pub fn with_crashes() -> MemoryStorage {
-        let parts =
-            (Arc::new(MemoryEngine::with_crash_tracking().with_coarse_crash_states()), Arc::new(MemoryLog::new()));
+        const COLUMN_CACHE_BYTES: u64 = 4 << 20;
+        let engine = MemoryEngine::with_crash_tracking().with_coarse_crash_states();
+        engine.enable_cache(COLUMN_CACHE_BYTES);
+        let parts = (Arc::new(engine), Arc::new(MemoryLog::new()));
         MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default(), space: OnceLock::new() }
     }
 

@@ -130,7 +130,8 @@ impl MemoryEngine {
         self
     }
 
-    /// Lets long scans cache decoded columns in so many bytes. Only the first call counts.
+    /// Makes long scans use a cache of columns with so many bytes, as they do on disk. It does not make them faster, so it
+    /// is for engines that stand in for a disk. Only the first call counts.
     pub fn enable_cache(&self, bytes: u64) {
         self.segments.get_or_init(|| Arc::new(SegmentCache::new(bytes)));
     }

@@ -13,8 +13,10 @@ use super::planning::PlanningMode;
 use super::scene::Dataset;
 use super::side::{ComparedDatabase, EmbeddedSession, WAYS, WireSession};
 use super::tree::{RenderVariant, StatementText, StatementTree};
+use quorate::node::{MemoryStorage, NodeOptions, Storage};
 use quorate::{Node, Result};
 use quorate_net::runtime::Runtime;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The property that is checked.
@@ -76,7 +78,9 @@ impl ComparedDatabases {
         if let Some(config) = postgres {
             sides.push(Box::new(WireSession::to_postgres(config).await?));
         }
-        let node = Node::in_memory().start().await?;
+        // This storage stands in for a disk, so repeated scans take their columns from a cache.
+        let storage = Storage::Held(Arc::new(MemoryStorage::with_crashes()));
+        let node = Node::start(NodeOptions { storage, ..NodeOptions::memory() }).await?;
         let database = node.db();
         let wire = WireSession::to_quorate(node).await?;
         for way in WAYS {

@@ -3,7 +3,6 @@
 //! Invariant: it follows from the stored rows, a column id and a stored type alone. So it records that a row lacks the
 //! column, and never the default: an id is used again after a rolled-back `ADD COLUMN`.
 
-use super::batch::all_rows;
 use super::vector::{ColumnVector, NullMask, WordColumn, WordKind};
 use quorate_types::Value;
 use std::borrow::Cow;
@@ -65,37 +64,25 @@ impl CachedColumn {
         values + mask_size(&self.absent) + mask_size(&self.undecodable)
     }
 
-    /// A copy with `default` in the rows that lack the column; `None` if that would change nothing.
-    pub fn with_default(&self, default: &Value) -> Option<CachedColumn> {
-        if default.is_null() || self.absent.is_empty() {
-            return None;
+    /// The values of consecutive rows, with `default` in those that lack the column; `None` if one cannot be decoded.
+    pub fn slice(&self, rows: Range<usize>, default: &Value) -> Option<Cow<'_, ColumnVector>> {
+        if self.undecodable.is_empty() && !self.needs_default(default) {
+            return Some(self.unpack(rows));
         }
-        let stored = self.unpack(0..self.count());
-        let value = |row| if self.absent.contains(row) { default.clone() } else { stored.value(row).into_owned() };
-        Some(CachedColumn {
-            values: CachedValues::Plain((0..self.count()).map(value).collect()),
-            absent: NullMask::default(),
-            undecodable: self.undecodable.clone(),
-        })
-    }
-
-    /// The values of consecutive rows; `None` if one cannot be decoded.
-    pub fn slice(&self, rows: Range<usize>) -> Option<Cow<'_, ColumnVector>> {
-        let is_decodable = self.undecodable.is_empty() || !rows.clone().any(|row| self.undecodable.contains(row));
-        is_decodable.then(|| self.unpack(rows))
+        self.gather(&row_numbers(rows), default).map(Cow::Owned)
     }
 
     /// Whether [`CachedColumn::slice`] costs next to nothing for these rows.
-    pub fn is_cheap_to_slice(&self, rows: &Range<usize>) -> bool {
-        rows.len() == self.count() || self.has_words()
+    pub fn is_cheap_to_slice(&self, rows: &Range<usize>, default: &Value) -> bool {
+        (rows.len() == self.count() || self.has_words()) && !self.needs_default(default)
     }
 
-    /// The values of any rows; `None` if one cannot be decoded.
-    pub fn gather(&self, rows: &[u32]) -> Option<ColumnVector> {
+    /// Like [`CachedColumn::slice`], for any rows.
+    pub fn gather(&self, rows: &[u32], default: &Value) -> Option<ColumnVector> {
         if !self.undecodable.is_empty() && rows.iter().any(|row| self.undecodable.contains(*row as usize)) {
             return None;
         }
-        Some(match &self.values {
+        let stored = match &self.values {
             CachedValues::Plain(values) => values.gather(rows),
             CachedValues::Packed { kind, least, distances, nulls } => {
                 let words = with_distances!(distances, all => {
@@ -107,7 +94,19 @@ impl CachedColumn {
                 }
                 ColumnVector::Words(words)
             }
-        })
+        };
+        if !self.needs_default(default) {
+            return Some(stored);
+        }
+        let value = |(place, row): (usize, &u32)| match self.absent.contains(*row as usize) {
+            true => default.clone(),
+            false => stored.value(place).into_owned(),
+        };
+        Some(rows.iter().enumerate().map(value).collect())
+    }
+
+    fn needs_default(&self, default: &Value) -> bool {
+        !default.is_null() && !self.absent.is_empty()
     }
 
     fn count(&self) -> usize {
@@ -122,20 +121,23 @@ impl CachedColumn {
     }
 
     fn unpack(&self, rows: Range<usize>) -> Cow<'_, ColumnVector> {
-        let numbers = || all_rows(rows.end).split_off(rows.start);
         match &self.values {
             CachedValues::Plain(values) if rows.len() == values.count() => Cow::Borrowed(values),
-            CachedValues::Plain(values) => Cow::Owned(values.gather(&numbers())),
+            CachedValues::Plain(values) => Cow::Owned(values.gather(&row_numbers(rows))),
             CachedValues::Packed { kind, least, distances, nulls } => {
                 let words = with_distances!(distances, all => widen(*least, &all[rows.clone()]));
                 let mut words = WordColumn::new(*kind, words);
                 if !nulls.is_empty() {
-                    words.nulls.extend_from(0, nulls, &numbers());
+                    words.nulls.extend_from(0, nulls, &row_numbers(rows));
                 }
                 Cow::Owned(ColumnVector::Words(words))
             }
         }
     }
+}
+
+fn row_numbers(rows: Range<usize>) -> Vec<u32> {
+    (rows.start as u32..rows.end as u32).collect()
 }
 
 /// `None` if the words are too far apart.
@@ -153,9 +155,7 @@ fn pack(WordColumn { kind, words, nulls }: &WordColumn) -> Option<CachedValues> 
 
 #[multiversion::multiversion(targets("x86_64+avx2"))]
 fn widen<D: Copy + Into<i64>>(least: i64, distances: &[D]) -> Vec<i64> {
-    let mut words = vec![least; distances.len()];
-    for (word, distance) in words.iter_mut().zip(distances) {
-        *word += (*distance).into();
-    }
+    let mut words = Vec::with_capacity(distances.len());
+    words.extend(distances.iter().map(|distance| least + (*distance).into()));
     words
 }

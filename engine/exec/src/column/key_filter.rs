@@ -64,7 +64,8 @@ impl KeyFilter {
     #[inline]
     fn may_contain(&self, word: i64) -> bool {
         let (byte, bit) = self.bit_position(word);
-        (self.least..=self.greatest).contains(&word) & (self.bits[byte] & bit != 0)
+        let is_between = word.wrapping_sub(self.least).cast_unsigned() <= self.greatest.abs_diff(self.least);
+        is_between & (self.bits[byte] & bit != 0)
     }
 
     /// Whether the stored row's column `id` holds an integer that is not among the keys. Reads the row only up to that
@@ -83,10 +84,16 @@ impl KeyFilter {
         if !values.kind.is_integer() {
             return Some(rows);
         }
+        // Most rows fail, so the others are tested for NULL afterwards. Every place is written, so that nothing branches.
+        let (mut places, mut passed) = (vec![0; rows.len()], 0);
+        for (place, word) in (0_u32..).zip(&values.words) {
+            places[passed] = place;
+            passed += usize::from(self.may_contain(*word));
+        }
         let mut kept = 0;
-        for (at, word) in values.words.iter().enumerate() {
-            rows[kept] = rows[at];
-            kept += usize::from(self.may_contain(*word) & !values.nulls.contains(at));
+        for place in places[..passed].iter().filter(|place| !values.nulls.contains(**place as usize)) {
+            rows[kept] = rows[*place as usize];
+            kept += 1;
         }
         rows.truncate(kept);
         Some(rows)

@@ -11,8 +11,8 @@ use crate::column::{CachedColumn, ColumnSource, ColumnVector, KeyValueBatch, Sto
 use crate::keys::KeyPart;
 use quorate_net::codec;
 use quorate_planner::plan::fragment::is_pushdown_type;
-use quorate_storage::Span;
 use quorate_storage::engine::Segment;
+use quorate_storage::{Span, invariant};
 use quorate_types::row::TableKeyPrefix;
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
@@ -22,7 +22,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// The most segments whose columns a batch holds on to, whatever the cache evicts meanwhile.
-const MAX_BATCH_SEGMENTS: usize = 8;
+const MAX_BATCH_SEGMENTS: usize = 6;
 /// Enough for the last part of any index.
 const MAX_COLUMN_NAME_BYTES: usize = 1 << 10;
 
@@ -43,6 +43,8 @@ struct ScannedColumn {
     slot: usize,
     /// All that determines how it is decoded, as its name in the cache; `None` if it is not worth caching.
     name: Option<Vec<u8>>,
+    /// About the most bytes that a value takes in the cache.
+    max_value_bytes: usize,
     default: Value,
     /// Its values in all rows of the batch, once they have been unpacked.
     unpacked: OnceCell<ColumnVector>,
@@ -52,7 +54,7 @@ struct ScannedColumn {
 struct DecodedSegment {
     segment: Arc<Segment>,
     rows: Range<usize>,
-    /// One for each of the batch's columns.
+    /// One for each of the batch's columns; none if the cache has refused one that it lacks.
     columns: Vec<Arc<CachedColumn>>,
 }
 
@@ -76,7 +78,13 @@ impl ScanBatch {
         let mut add_column = |slot, ty: &Type, name: &[u8], default: &Value| {
             let is_cached = is_pushdown_type(ty) && *ty != Type::Bytea && name.len() <= MAX_COLUMN_NAME_BYTES;
             let name = is_cached.then(|| name.to_vec());
-            columns.push(ScannedColumn { slot, name, default: default.clone(), unpacked: OnceCell::new() });
+            columns.push(ScannedColumn {
+                slot,
+                name,
+                max_value_bytes: max_value_bytes(ty),
+                default: default.clone(),
+                unpacked: OnceCell::new(),
+            });
         };
         let pairs = match source {
             SlotSource::Row(stored) => {
@@ -116,7 +124,7 @@ impl ScanBatch {
         self.columns.iter().all(|column| column.name.is_some())
     }
 
-    /// Whether it should end before it takes rows of another segment.
+    /// Whether it should end and forget its segments before it prepares another.
     pub(super) fn has_many_segments(&self) -> bool {
         self.segments.len() >= MAX_BATCH_SEGMENTS
     }
@@ -127,20 +135,28 @@ impl ScanBatch {
         self.pairs.push(key, value)
     }
 
-    /// Appends rows of a segment, and decodes the columns that the cache lacks. `None` if the rows cannot be read.
-    pub(super) fn push_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
-        let has_rows =
-            |decoded: &DecodedSegment| Arc::ptr_eq(&decoded.segment, segment) && decoded.rows.contains(&rows.start);
-        let place = self.segments.iter().position(has_rows).unwrap_or(self.segments.len());
-        if place == self.segments.len() {
+    /// Finds the columns of some rows of a segment, and decodes those that the cache lacks and would keep. Returns whether
+    /// all are there now; `None` if the rows cannot be read.
+    pub(super) fn prepare_segment(&mut self, segment: &Arc<Segment>, rows: &Range<usize>) -> Option<bool> {
+        if self.place_of_segment(segment, rows).is_none() {
             self.segments.push(self.decode_segment(segment, rows.start)?);
         }
-        let decoded = Some(self.segments[place].rows.clone()).filter(|decoded| rows.end <= decoded.end)?;
+        Some(self.segments[self.place_of_segment(segment, rows)?].columns.len() == self.columns.len())
+    }
+
+    /// Appends rows of a segment that is prepared.
+    pub(super) fn push_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
+        let place = self.place_of_segment(segment, &rows)?;
+        let first = self.segments[place].rows.start;
         self.place_pairs();
         self.cached_rows += rows.len();
-        self.stretches
-            .push(Stretch { segment: Some(place), rows: rows.start - decoded.start..rows.end - decoded.start });
+        self.stretches.push(Stretch { segment: Some(place), rows: rows.start - first..rows.end - first });
         Some(())
+    }
+
+    fn place_of_segment(&self, segment: &Arc<Segment>, rows: &Range<usize>) -> Option<usize> {
+        let has_rows = |decoded: &DecodedSegment| decoded.rows.start <= rows.start && rows.end <= decoded.rows.end;
+        self.segments.iter().position(|decoded| Arc::ptr_eq(&decoded.segment, segment) && has_rows(decoded))
     }
 
     /// Ends the batch, so that its columns can be read. `None` if a row is damaged.
@@ -151,10 +167,15 @@ impl ScanBatch {
         self.pairs.finish_batch()
     }
 
+    /// Drops the columns of the segments. The batch must be empty.
+    pub(super) fn forget_segments(&mut self) {
+        invariant!(self.stretches.is_empty(), "a batch has rows of a segment that it forgets");
+        self.segments.clear();
+    }
+
+    /// Drops the rows. The next batch probably goes on in the same segments.
     pub(super) fn clear(&mut self) {
         self.pairs.clear();
-        // The next batch probably goes on in the last segment.
-        self.segments.drain(..self.segments.len().saturating_sub(1));
         self.stretches.clear();
         self.columns.iter_mut().for_each(|column| drop(column.unpacked.take()));
         (self.cached_rows, self.placed_pairs) = (0, 0);
@@ -173,21 +194,32 @@ impl ScanBatch {
     fn decode_segment(&self, segment: &Arc<Segment>, row: usize) -> Option<DecodedSegment> {
         let (storage, index, _) = TableKeyPrefix::parse(&segment.key(row))?;
         let rows = segment.rows_within(&Span::prefix(&TableKeyPrefix::prefix(storage, index)));
-        let (mut columns, mut loaded) = (Vec::with_capacity(self.columns.len()), None);
+        let mut decoded = DecodedSegment { segment: segment.clone(), rows: rows.clone(), columns: Vec::new() };
+
+        // Look for all columns first, so that the cache learns of each miss.
+        let (mut found, mut are_admitted) = (Vec::with_capacity(self.columns.len()), true);
         for column in &self.columns {
             let name = [&(rows.start as u32).to_le_bytes(), column.name.as_deref()?].concat();
-            let cached = match segment.column(&name) {
-                Some(cached) => cached,
-                None => {
-                    let loaded = loaded.get_or_insert_with(|| self.pairs.load_segment(segment, rows.clone()));
-                    let decoded = Arc::new(loaded.as_ref()?.decode_for_cache(column.slot)?);
-                    segment.cache_column(&name, decoded.clone(), decoded.size());
-                    decoded
-                }
-            };
-            columns.push(cached.with_default(&column.default).map_or(cached, Arc::new));
+            let cached = segment.column::<CachedColumn>(&name);
+            let bytes = rows.len() * column.max_value_bytes.min(segment.pair_bytes());
+            are_admitted &= cached.is_some() || segment.admits_column(&name, bytes);
+            found.push((column.slot, name, cached));
         }
-        Some(DecodedSegment { segment: segment.clone(), rows, columns })
+        if !are_admitted {
+            return Some(decoded);
+        }
+
+        // Decode the missing ones from one reading of the rows.
+        let mut loaded = None;
+        for (slot, name, cached) in found {
+            decoded.columns.push(cached.or_else(|| {
+                let loaded = loaded.get_or_insert_with(|| self.pairs.load_segment(segment, rows.clone()));
+                let column = Arc::new(loaded.as_ref()?.decode_for_cache(slot)?);
+                segment.cache_column(&name, column.clone(), column.size());
+                Some(column)
+            })?);
+        }
+        Some(decoded)
     }
 
     /// The column at a position and the rows in it, if the batch is one slice of a segment.
@@ -211,7 +243,7 @@ impl ScanBatch {
         }
         let read = |(source, selection): (usize, &Vec<u32>)| match self.segments.get(source) {
             _ if selection.is_empty() => Some(ColumnVector::default()),
-            Some(segment) => segment.columns[place].gather(selection),
+            Some(segment) => segment.columns[place].gather(selection, &self.columns[place].default),
             None => self.pairs.column(self.columns[place].slot, selection).map(Cow::into_owned),
         };
         let mut sources: Vec<ColumnVector> = selections.iter().enumerate().map(read).collect::<Option<_>>()?;
@@ -230,6 +262,19 @@ impl ScanBatch {
     }
 }
 
+/// An estimate, from which the cache judges whether a column would fit.
+fn max_value_bytes(ty: &Type) -> usize {
+    /// The bytes of a string's offset and padding.
+    const STRING_OVERHEAD_BYTES: usize = 10;
+    match ty {
+        Type::Char(Some(length)) | Type::Varchar(Some(length)) => *length as usize + STRING_OVERHEAD_BYTES,
+        Type::Text | Type::Char(None) | Type::Varchar(None) => usize::MAX,
+        Type::Uuid | Type::Interval(_) | Type::Float4 => size_of::<Value>(),
+        // Most words are packed.
+        _ => size_of::<u32>(),
+    }
+}
+
 impl ColumnSource for ScanBatch {
     #[inline]
     fn count(&self) -> usize {
@@ -241,23 +286,24 @@ impl ColumnSource for ScanBatch {
             return self.pairs.column(slot, rows);
         }
         let place = self.place_of(slot)?;
-        match (self.only_slice(place), self.columns[place].unpacked.get()) {
+        let ScannedColumn { unpacked, default, .. } = &self.columns[place];
+        match (self.only_slice(place), unpacked.get()) {
             (_, Some(unpacked)) if rows.len() == self.count() => Some(Cow::Borrowed(unpacked)),
             (_, Some(unpacked)) => Some(Cow::Owned(unpacked.gather(rows))),
-            (Some((column, all)), _) if rows.len() == self.count() => column.slice(all.clone()),
-            (Some((column, all)), _) if all.start == 0 => column.gather(rows).map(Cow::Owned),
+            (Some((column, all)), _) if rows.len() == self.count() => column.slice(all.clone(), default),
+            (Some((column, all)), _) if all.start == 0 => column.gather(rows, default).map(Cow::Owned),
             _ => self.gather(place, rows).map(Cow::Owned),
         }
     }
 
     fn whole_column(&self, slot: usize) -> Option<&ColumnVector> {
         let place = self.place_of(slot)?;
-        let (column, all) = self.only_slice(place).filter(|(column, all)| column.is_cheap_to_slice(all))?;
-        let unpacked = &self.columns[place].unpacked;
+        let ScannedColumn { unpacked, default, .. } = &self.columns[place];
+        let (column, all) = self.only_slice(place).filter(|(column, all)| column.is_cheap_to_slice(all, default))?;
         if let Some(unpacked) = unpacked.get() {
             return Some(unpacked);
         }
-        match column.slice(all.clone())? {
+        match column.slice(all.clone(), default)? {
             Cow::Borrowed(whole) => Some(whole),
             Cow::Owned(whole) => Some(unpacked.get_or_init(|| whole)),
         }

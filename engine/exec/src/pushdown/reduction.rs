@@ -176,8 +176,18 @@ impl PushdownExecution {
     }
 
     fn add_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
+        if self.batch.has_many_segments() {
+            self.end_batch()?;
+            self.batch.forget_segments();
+        }
+        // Rows whose columns the cache would not keep are decoded as pairs, and only as far as they pass the filter.
+        if !self.batch.prepare_segment(segment, &rows)? {
+            let mut added = Some(());
+            segment.visit_rows(rows, &mut |key, row| added = added.and_then(|()| self.add_row(key, row, row))).ok()?;
+            return added;
+        }
         let is_unmixed = rows.len() >= MIN_UNMIXED_RUN_ROWS;
-        if (is_unmixed && self.batch.count() > 0) || self.batch.has_many_segments() {
+        if is_unmixed && self.batch.count() > 0 {
             self.end_batch()?;
         }
         // A batch of up to twice the usual rows costs less than cutting the segment's strings in two.

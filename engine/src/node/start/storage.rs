@@ -178,7 +178,6 @@ fn open_data(
     let mut directory = match place {
         NodeMetadataStore::Memory(memory) => {
             let (engine, log) = memory.parts();
-            engine.enable_cache(budget.cache);
             return Ok(OpenedStorage::new(engine, log, NodeMetadataStore::Memory(memory)));
         }
         NodeMetadataStore::Directory(directory) => directory,

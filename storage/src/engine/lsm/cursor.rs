@@ -13,8 +13,9 @@ use super::dead_spans::SpanSkippingView;
 use super::memtable::MemtableIter;
 use super::runs::{LaneSegment, read_block_rows, visible_row};
 use super::scan::VersionedWrite;
+use super::table::BlockAdmission;
 use super::table_cursor::TableCursor;
-use crate::engine::segment::{MIN_RUN_ROWS, SegmentCache};
+use crate::engine::segment::SegmentCache;
 use crate::engine::{Pair, PairCursor, Run, RunKinds, Segment, SpanCursor};
 use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span, invariant};
@@ -23,6 +24,9 @@ use std::cmp::Ordering;
 use std::ops::Range;
 use std::sync::Arc;
 
+/// A run of a segment costs about as much as decoding ten rows, so it needs more to be worth it. One of a block costs little.
+const MIN_SEGMENT_RUN_ROWS: usize = 16;
+const MIN_BLOCK_RUN_ROWS: usize = 4;
 /// After so many entries in a row that began no run, the cursor pauses between its searches, so that interleaved lanes and
 /// queues rarely pay for them.
 const MAX_FAILED_RUN_SEARCHES: u64 = 6;
@@ -294,7 +298,12 @@ pub(super) struct RunCursor<'a> {
 }
 
 impl<'a> RunCursor<'a> {
-    pub(super) fn new(cursor: MergeCursor<'a>, segments: &'a Arc<SegmentCache>, id_limit: u64) -> RunCursor<'a> {
+    pub(super) fn new(mut cursor: MergeCursor<'a>, segments: &'a Arc<SegmentCache>, id_limit: u64) -> RunCursor<'a> {
+        for input in &mut cursor.unread {
+            if let MergeInputCursor::Tables(tables) = input {
+                tables.admission = BlockAdmission::OnSecondMiss;
+            }
+        }
         RunCursor { cursor, segments, id_limit, rows: Vec::new(), failed_searches: 0, pause: 0 }
     }
 }
@@ -321,7 +330,7 @@ impl PairCursor for RunCursor<'_> {
             // Lend a slice of a cached segment, and seek past it.
             if kinds.segments
                 && let Some((segment, rows)) = lane.find_segment_run(self.segments, limits)
-                && rows.len() >= MIN_RUN_ROWS
+                && rows.len() >= MIN_SEGMENT_RUN_ROWS
             {
                 let run = Run::Segment(segment, rows);
                 self.cursor.seek(&run.end_key())?;
@@ -334,7 +343,7 @@ impl PairCursor for RunCursor<'_> {
                 lane.read_rows(limits, &mut self.rows);
             }
         }
-        self.failed_searches = if self.rows.len() >= MIN_RUN_ROWS { 0 } else { self.failed_searches + 1 };
+        self.failed_searches = if self.rows.len() >= MIN_BLOCK_RUN_ROWS { 0 } else { self.failed_searches + 1 };
         if self.failed_searches >= MAX_FAILED_RUN_SEARCHES {
             self.pause = ENTRIES_BETWEEN_RUN_SEARCHES;
         }

@@ -8,7 +8,7 @@
 //! so of a cached segment one block is read. Without a segment, a run is the rest of a block.
 
 use super::cursor::{BlockPart, MergeInputEntry};
-use super::table::Table;
+use super::table::{BlockAdmission, Table};
 use super::table_cursor::{TableCursor, TablePosition};
 use crate::engine::segment::{
     EntryVisitor, Segment, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row,
@@ -101,6 +101,7 @@ impl SegmentEntries for TableSegment {
     fn visit(&self, start: &[u8], visitor: EntryVisitor<'_>) -> Result<(), Error> {
         let rest = Span { start: start.to_vec(), ..Span::all() };
         let (mut cursor, mut entry) = (TableCursor::new(vec![(self.table.clone(), rest)]), MergeInputEntry::default());
+        cursor.admission = BlockAdmission::OnSecondMiss;
         while cursor.advance(&mut entry)?
             && cursor.position().is_some_and(|position| position.segment_number() == self.number)
             && visitor(&entry.key, entry.value.clone().map(|value| &entry.block[value]))

@@ -210,6 +210,14 @@ fn list_table_numbers(directory: &Path) -> Result<Vec<u64>, Error> {
     Ok(found)
 }
 
+/// When the cache takes a block that a scan has read.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum BlockAdmission {
+    AtOnce,
+    /// For long scans. Fresh memory for each block would cost a single scan more than reading it does.
+    OnSecondMiss,
+}
+
 /// An open table.
 pub(super) struct Table {
     pub(super) id: u64,
@@ -285,12 +293,20 @@ impl Table {
         Ok(block)
     }
 
-    /// Caches a block that a scan has read from the file.
-    pub(super) fn cache_block(&self, offset: BlockOffset, block: Block) -> lsm_tree::Result<()> {
-        let cache = &self.inner()?.cache;
-        cache.insert_block(self.cache_id(), offset, block);
-        let place = [self.id, *offset].map(u64::to_le_bytes);
-        if self.keyspace == Keyspace::Data && self.tables.misses.record_and_check_repeat(hash(place.as_flattened())) {
+    /// Offers the cache a block that a scan has read from the file.
+    pub(super) fn cache_block(
+        &self,
+        offset: BlockOffset,
+        block: &Block,
+        admission: BlockAdmission,
+    ) -> lsm_tree::Result<()> {
+        let (cache, place) = (&self.inner()?.cache, [self.id, *offset].map(u64::to_le_bytes));
+        let is_repeat =
+            self.keyspace == Keyspace::Data && self.tables.misses.record_and_check_repeat(hash(place.as_flattened()));
+        if is_repeat || admission == BlockAdmission::AtOnce {
+            cache.insert_block(self.cache_id(), offset, block.clone());
+        }
+        if is_repeat {
             // A lookup marks the block as used.
             drop(cache.get_block(self.cache_id(), offset));
         }

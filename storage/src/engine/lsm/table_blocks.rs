@@ -2,7 +2,7 @@
 //!
 //! An index lists the last key of each block. A partitioned one has a top level that lists the last key of each part.
 
-use super::table::{Table, malformed_table_error};
+use super::table::{BlockAdmission, Table, malformed_table_error};
 use crate::Error;
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
@@ -18,13 +18,15 @@ const MAX_READ_BYTES: usize = 128 << 10;
 pub(super) struct TableBlocks {
     /// Kept so that the file stays: it is removed when the last reference is dropped.
     pub table: Arc<Table>,
+    /// The admission of data blocks. Parts of the index are always cached.
+    pub admission: BlockAdmission,
     /// The bytes that were read last, and their offset in the file.
     portion: (u64, Bytes),
 }
 
 impl TableBlocks {
     pub(super) fn new(table: Arc<Table>) -> TableBlocks {
-        TableBlocks { table, portion: (0, Bytes::new()) }
+        TableBlocks { table, admission: BlockAdmission::AtOnce, portion: (0, Bytes::new()) }
     }
 
     /// The index, or the first of its parts that ends at or after `key`.
@@ -89,7 +91,8 @@ impl TableBlocks {
         if block.header.block_type != kind {
             return Err(lsm_tree::Error::InvalidTag(("BlockType", block.header.block_type.into())));
         }
-        self.table.cache_block(handle.offset(), block.clone())?;
+        let admission = if kind == BlockType::Data { self.admission } else { BlockAdmission::AtOnce };
+        self.table.cache_block(handle.offset(), &block, admission)?;
         Ok(block)
     }
 

@@ -4,7 +4,7 @@
 
 use super::cursor::MergeInputEntry;
 use super::data_block::{BlockReader, RestartPoints};
-use super::table::Table;
+use super::table::{BlockAdmission, Table};
 use super::table_blocks::{TableBlocks, handles_from};
 use super::version::TableRun;
 use crate::{Error, Span};
@@ -29,6 +29,7 @@ pub(super) struct TableCursor {
     rest: std::vec::IntoIter<(Arc<Table>, Span)>,
     /// The key of the last jump, below which nothing need be read.
     least_key: Vec<u8>,
+    pub admission: BlockAdmission,
 }
 
 /// The blocks of one table that overlap a span.
@@ -63,7 +64,14 @@ impl TablePosition<'_> {
 impl TableCursor {
     pub(super) fn new(run: TableRun) -> TableCursor {
         let rest = run.into_iter();
-        TableCursor { reader: BlockReader::END, is_at_border: false, part: None, rest, least_key: Vec::new() }
+        TableCursor {
+            reader: BlockReader::END,
+            is_at_border: false,
+            part: None,
+            rest,
+            least_key: Vec::new(),
+            admission: BlockAdmission::AtOnce,
+        }
     }
 
     /// Skips the blocks whose keys are all below `key`, including the current one.
@@ -134,7 +142,8 @@ impl TableCursor {
                 }
             }
             let Some((table, span)) = self.rest.next() else { return Ok(false) };
-            self.part = Some(Box::new(TableSpanBlocks::new(table, span, &self.least_key)));
+            let part = self.part.insert(Box::new(TableSpanBlocks::new(table, span, &self.least_key)));
+            part.blocks.admission = self.admission;
         }
     }
 }

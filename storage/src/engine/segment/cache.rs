@@ -1,10 +1,12 @@
 //! The cache of segments and of their columns, which are evicted one by one.
 //!
-//! A segment is made by the second scan that misses it within a short time. So a single scan keeps nothing, and repeated
-//! scans of far more than fits overwrite each other's misses and make few segments.
+//! A segment is made by the second scan that misses it within a short time. So a single scan keeps nothing.
+//! While there is room, every missed column is decoded. A full cache takes only what it would keep until its next use
+//! (`reuse.rs`): of a table that does not fit, a part stays cached, and the rest is read as if there were no cache.
 //!
 //! On disk, the cache borrows its memory from the row cache as it fills. A node that runs no long scans lends nothing.
 
+use super::reuse::ReuseClock;
 use super::{Segment, SegmentEntries, SegmentIndex};
 use crate::engine::misses::RecentMisses;
 use crate::engine::row_cache::RowCache;
@@ -19,6 +21,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The expected bytes of a column or of a segment's keys. The number of remembered misses follows from it.
 const TYPICAL_ITEM_BYTES: u64 = 8 << 10;
+/// The most misses and uses that are remembered.
+const MAX_REMEMBERED_ITEMS: u64 = 1 << 18;
+/// The cache counts as full when less than its capacity divided by this is free.
+const FREE_ROOM_DIVISOR: u64 = 16;
 /// The bytes of an item besides its content: its slot, its name and its allocations.
 const ITEM_OVERHEAD_BYTES: usize = 384;
 
@@ -62,8 +68,12 @@ struct Weigher;
 
 impl quick_cache::Weighter<SegmentName, CachedItem> for Weigher {
     fn weight(&self, name: &SegmentName, (_, bytes): &CachedItem) -> u64 {
-        (ITEM_OVERHEAD_BYTES + name.within_origin.len() + bytes) as u64
+        weight(name, *bytes)
     }
+}
+
+fn weight(name: &SegmentName, bytes: usize) -> u64 {
+    (ITEM_OVERHEAD_BYTES + name.within_origin.len() + bytes) as u64
 }
 
 /// Its keys are fixed, so that a simulated run replays with the same hits.
@@ -72,7 +82,9 @@ type FixedHasher = BuildHasherDefault<DefaultHasher>;
 /// Segments and their columns by name; see the head of this file.
 pub struct SegmentCache {
     items: Cache<SegmentName, CachedItem, Weigher, FixedHasher>,
+    capacity: u64,
     misses: RecentMisses,
+    uses: ReuseClock,
     next_serial: AtomicU64,
     lender: Option<Arc<RowCache>>,
 }
@@ -80,13 +92,16 @@ pub struct SegmentCache {
 impl SegmentCache {
     /// A cache of so many bytes.
     pub fn new(bytes: u64) -> SegmentCache {
-        let items = usize::try_from(bytes / TYPICAL_ITEM_BYTES).unwrap_or(usize::MAX).max(1);
+        let items = (bytes / TYPICAL_ITEM_BYTES).clamp(1, MAX_REMEMBERED_ITEMS) as usize;
         // A lookup serves a thousand rows, so one lock will do, and a large item is not too large for a shard.
         let options = OptionsBuilder::new().shards(1).estimated_items_capacity(items).weight_capacity(bytes).build();
         let options = options.expect("both capacities are set");
         SegmentCache {
             items: Cache::with_options(options, Weigher, FixedHasher::default(), DefaultLifecycle::default()),
+            capacity: bytes,
             misses: RecentMisses::new(items),
+            // Packed columns are smaller than the typical item.
+            uses: ReuseClock::new(4 * items),
             next_serial: AtomicU64::new(1),
             lender: None,
         }
@@ -115,7 +130,10 @@ impl SegmentCache {
     ) -> Option<Segment> {
         let mut index = self.get::<SegmentIndex>(&name);
         let covers_start = index.as_ref().is_some_and(|index| *index.keys.key(0) <= *start);
-        if !covers_start && self.misses.record_and_check_repeat(FixedHasher::default().hash_one((&name, entry_point))) {
+        if !covers_start
+            && self.misses.record_and_check_repeat(FixedHasher::default().hash_one((&name, entry_point)))
+            && self.admits(&name, TYPICAL_ITEM_BYTES as usize)
+        {
             let serial = self.next_serial.fetch_add(1, Ordering::Relaxed);
             let built = Arc::new(SegmentIndex::build(entries.as_ref(), start, serial).ok()??);
             self.insert(name.clone(), built.clone(), built.keys.size());
@@ -133,11 +151,31 @@ impl SegmentCache {
     }
 
     pub(super) fn get<T: Any + Send + Sync>(&self, name: &SegmentName) -> Option<Arc<T>> {
-        self.items.get(name)?.0.downcast().ok()
+        let (item, bytes) = self.items.get(name)?;
+        if !self.has_room_for(0) {
+            self.record_use(name, bytes);
+        }
+        item.downcast().ok()
+    }
+
+    /// Records the miss of an item of about so many bytes, and returns whether to make it.
+    pub(super) fn admits(&self, name: &SegmentName, bytes: usize) -> bool {
+        self.has_room_for(weight(name, bytes)) || self.record_use(name, bytes)
+    }
+
+    fn has_room_for(&self, bytes: u64) -> bool {
+        self.bytes() + bytes < self.capacity - self.capacity / FREE_ROOM_DIVISOR
+    }
+
+    fn record_use(&self, name: &SegmentName, bytes: usize) -> bool {
+        let (hash, bytes) = (FixedHasher::default().hash_one(name), weight(name, bytes));
+        self.uses.record_use(hash, bytes, self.capacity) && bytes < self.capacity / 2
     }
 
     pub(super) fn insert(&self, name: SegmentName, item: Arc<dyn Any + Send + Sync>, bytes: usize) {
-        self.items.insert(name, (item, bytes));
+        self.items.insert(name.clone(), (item, bytes));
+        // A lookup marks the item as used, so that it displaces older ones and not the item before it.
+        drop(self.items.get(&name));
         self.settle_loan();
     }
 

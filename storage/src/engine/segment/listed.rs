@@ -1,15 +1,18 @@
-//! Segments of an engine whose entries change in place, as those in memory do.
+//! Segments of the engine in memory, where it stands in for a disk. Listing rows costs as much as decoding them, so a
+//! database without a directory has no segments.
 //!
 //! The cursor lists the next plain rows, and names them by their keys and IDs: a version never changes, so equal names mean
 //! equal rows. A list ends after a key whose hash says so. Then a write changes one segment, and not all that follow.
 
 use super::{EntryVisitor, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row};
-use super::{MAX_RUN_BYTES, MAX_RUN_ROWS, MIN_RUN_ROWS};
+use super::{MAX_RUN_BYTES, MAX_RUN_ROWS};
 use crate::Error;
 use crate::engine::{Pair, PairCursor, Pairs, Run, RunKinds};
 use std::iter::Peekable;
 use std::sync::Arc;
 
+/// Fewer rows are not worth a segment.
+const MIN_LISTED_ROWS: usize = 4;
 /// One key in two to this power ends a list.
 const LIST_END_HASH_BITS: u32 = 10;
 
@@ -69,7 +72,7 @@ impl PairCursor for ListingCursor<'_> {
     fn next_run(&mut self, kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
         if kinds.segments && self.lent == self.listed.len() {
             let name = self.list_rows();
-            if self.listed.len() - self.lent >= MIN_RUN_ROWS
+            if self.listed.len() - self.lent >= MIN_LISTED_ROWS
                 && let name = SegmentName::new(SegmentOrigin::Versions, &name)
                 && let Some(segment) = self.cache.open(name, (&self.listed[0].0, 0), Box::new(self.listed.clone()))
             {

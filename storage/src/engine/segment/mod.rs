@@ -14,7 +14,8 @@
 //! |---|---|
 //! | `keys.rs` | the keys of a segment, and the runs that they allow |
 //! | `cache.rs` | which segments and columns are kept, and with whose memory |
-//! | `listed.rs` | the segments of the engine in memory |
+//! | `reuse.rs` | whether a full cache would gain from another item |
+//! | `listed.rs` | the segments of a simulated disk |
 //!
 //! Invariant: a name stands for the same entries for as long as the cache lives.
 //! Invariant: a cursor lends a run only from the entry that it has reached by itself, so it shows no row that a scan would not.
@@ -22,6 +23,7 @@
 mod cache;
 mod keys;
 mod listed;
+mod reuse;
 
 pub(super) use cache::{SegmentCache, SegmentName, SegmentOrigin};
 pub(super) use listed::ListingCursor;
@@ -35,8 +37,6 @@ use std::sync::Arc;
 
 /// Bytes of keys and values after which a segment takes no further row. Only rows that compress very well get there.
 const MAX_SEGMENT_BYTES: usize = 4 << 20;
-/// Fewer rows are not worth a run.
-pub(super) const MIN_RUN_ROWS: usize = 4;
 /// The most rows of a run, and about the most bytes. A scan can neither yield nor end within a run.
 const MAX_RUN_ROWS: usize = 2_048;
 const MAX_RUN_BYTES: usize = 256 << 10;
@@ -147,6 +147,11 @@ impl Segment {
     /// The column that was cached under this name, unless it has been evicted.
     pub fn column<T: Any + Send + Sync>(&self, name: &[u8]) -> Option<Arc<T>> {
         self.cache.get(&self.name.of_column(self.index.serial, name))
+    }
+
+    /// Records that a column of about so many bytes was missed, and returns whether it is worth decoding for the cache.
+    pub fn admits_column(&self, name: &[u8], bytes: usize) -> bool {
+        self.cache.admits(&self.name.of_column(self.index.serial, name), bytes)
     }
 
     /// Caches a column of so many bytes. Its content must follow from its name and the segment's rows alone.
