@@ -61,8 +61,9 @@ pub fn key_filter_cost_factor(share: f64) -> f64 {
     DROPPED_ROW_COST_FACTOR + (1.0 - DROPPED_ROW_COST_FACTOR) * share.min(1.0)
 }
 
-/// The rows of a span that cost their full price, since they come in a first page or pay for starting the program.
-const ROWS_BEFORE_COLUMNS: f64 = 1_024.0;
+/// The rows of a span that cost their full price. They pay for the first page and for starting the program, and a table
+/// of no more rows often lies in the memtable, where no columns are cached.
+const ROWS_BEFORE_COLUMNS: f64 = SMALL_TABLE_ROWS;
 /// The relative cost of a row, and of a condition, in a long scan. A row of cached columns costs less than this, and one
 /// from a file more; but then a key costs more too, since it reads a block.
 const COLUMN_COST_FACTOR: f64 = 0.2;
