@@ -323,7 +323,7 @@ impl PairCursor for RunCursor<'_> {
         if self.cursor.live.is_seek_due() {
             return Ok(Some(Run::Pair(&self.cursor.lone.key, &self.cursor.lone.block)));
         }
-        let (lane, others) = self.cursor.lanes.split_first_mut().expect("the entry is that of the first lane");
+        let [lane, others @ ..] = &mut self.cursor.lanes[..] else { unreachable!("the entry is in the first lane") };
         let limits = (others.first().map(|next| &next.entry.key[..]), self.id_limit);
         self.rows.clear();
         if let Some(first_row) = visible_row(&lane.entry.block, value.clone(), self.id_limit) {

@@ -95,6 +95,7 @@ impl SegmentCache {
         let items = (bytes / TYPICAL_ITEM_BYTES).clamp(1, MAX_REMEMBERED_ITEMS) as usize;
         // A lookup serves a thousand rows, so one lock will do, and a large item is not too large for a shard.
         let options = OptionsBuilder::new().shards(1).estimated_items_capacity(items).weight_capacity(bytes).build();
+        #[expect(clippy::expect_used, reason = "it fails only for options that are missing")]
         let options = options.expect("both capacities are set");
         SegmentCache {
             items: Cache::with_options(options, Weigher, FixedHasher::default(), DefaultLifecycle::default()),
