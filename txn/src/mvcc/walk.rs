@@ -98,7 +98,7 @@ impl<'a> VersionIter<'a> {
 }
 
 /// The part of a step's budget that a run takes.
-#[inline]
+#[inline(always)]
 fn cost_in_bytes(run: &Run<'_>) -> usize {
     match run {
         Run::Pair(key, stored) => KEY_VISIT_COST_BYTES + key.len() + stored.len(),

@@ -158,7 +158,7 @@ impl PushdownExecution {
     }
 
     /// Whether a join is certain to drop a stored row.
-    #[inline]
+    #[inline(always)]
     fn has_no_match(&self, row: &[u8]) -> bool {
         self.join_filters.iter().any(|filter| filter.integer_column.is_some_and(|id| filter.keys.excludes(row, id)))
     }

@@ -166,6 +166,8 @@ pub(super) struct MergeCursor<'a> {
     unread: Vec<MergeInputCursor>,
     /// Whether the entry of the first lane has been returned or skipped.
     is_taken: bool,
+    /// Set whenever the first lane meets or passes another.
+    has_interleaved: bool,
     live: SpanSkippingView<'a>,
     /// The current entry, if it was looked up between two dead spans.
     lone: MergeInputEntry,
@@ -186,7 +188,14 @@ impl<'a> MergeCursor<'a> {
             let runs = layers.tables.runs(Keyspace::Data, span);
             unread.extend(runs.into_iter().map(|run| MergeInputCursor::Tables(TableCursor::new(run))));
         }
-        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: MergeInputEntry::default() }
+        MergeCursor {
+            lanes: Vec::new(),
+            unread,
+            is_taken: false,
+            has_interleaved: false,
+            live,
+            lone: MergeInputEntry::default(),
+        }
     }
 
     #[cold]
@@ -259,6 +268,7 @@ impl<'a> MergeCursor<'a> {
 
     /// Moves the first lane to its sorted position among the others.
     fn sift_down_first(&mut self) -> Result<(), Error> {
+        self.has_interleaved = true;
         let mut at = 0;
         while let [lane, next, ..] = &mut self.lanes[at..] {
             match lane.entry.key.cmp(&next.entry.key) {
@@ -314,8 +324,12 @@ impl PairCursor for RunCursor<'_> {
     }
 
     fn next_run(&mut self, kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
-        if let Some(pause) = self.pause.checked_sub(1) {
-            self.pause = pause;
+        if self.pause > 0 {
+            self.pause -= 1;
+            // Another pause follows, unless all entries of this one came from one lane.
+            if self.pause == 0 && std::mem::take(&mut self.cursor.has_interleaved) {
+                self.pause = ENTRIES_BETWEEN_RUN_SEARCHES;
+            }
             return Ok(self.next_pair()?.map(|(key, value)| Run::Pair(key, value)));
         }
         // Find the entry with which a run would begin. One between two dead spans was looked up, and is in no lane.
@@ -345,7 +359,7 @@ impl PairCursor for RunCursor<'_> {
         }
         self.failed_searches = if self.rows.len() >= MIN_BLOCK_RUN_ROWS { 0 } else { self.failed_searches + 1 };
         if self.failed_searches >= MAX_FAILED_RUN_SEARCHES {
-            self.pause = ENTRIES_BETWEEN_RUN_SEARCHES;
+            (self.pause, self.cursor.has_interleaved) = (ENTRIES_BETWEEN_RUN_SEARCHES, false);
         }
         let entry = &self.cursor.lanes[0].entry;
         Ok(Some(match &self.rows[..] {

@@ -85,12 +85,12 @@ impl Participant {
         while walk.resume_key().is_some() {
             let stepped = walk.step_in_runs(kinds, |run| {
                 pairs += run.count() as u64;
-                let added = if let Run::Pair(key, value) = run
-                    && let Some(row) = LargeRow::parse(value)
-                {
-                    self.add_row_with_large_values(reduction.as_mut(), key, row, &mut room)
-                } else {
-                    reduction.add_run(run)
+                let added = match run {
+                    Run::Pair(key, value) => match LargeRow::parse(value) {
+                        None => reduction.add(key, value),
+                        Some(row) => self.add_row_with_large_values(reduction.as_mut(), key, row, &mut room),
+                    },
+                    Run::Rows { .. } | Run::Segment(..) => reduction.add_run(run),
                 };
                 is_accepted = added.is_some();
                 is_accepted && room > 0
