@@ -50,8 +50,9 @@ pub(super) struct RowCache {
     values: Cache<RowCacheKey, CachedValue, Weigher, ahash::RandomState>,
     /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
-    /// Its bytes while it lends none, and those that it has lent to the cache of segments.
+    /// The bytes that the row cache and the segment cache share.
     budget: u64,
+    /// The part of the budget that the segment cache has borrowed.
     lent: Mutex<u64>,
 }
 

@@ -46,7 +46,7 @@ struct ScannedColumn {
     /// About the most bytes that a value takes in the cache.
     max_value_bytes: usize,
     default: Value,
-    /// Its values in all rows of the batch, once they have been unpacked.
+    /// The column's values in all rows of the batch, kept so that several conditions unpack it once.
     unpacked: OnceCell<ColumnVector>,
 }
 

@@ -76,7 +76,7 @@ fn weight(name: &SegmentName, bytes: usize) -> u64 {
     (ITEM_OVERHEAD_BYTES + name.within_origin.len() + bytes) as u64
 }
 
-/// Its keys are fixed, so that a simulated run replays with the same hits.
+/// A hasher without a random seed, so that a simulated run replays with the same hits.
 type FixedHasher = BuildHasherDefault<DefaultHasher>;
 
 /// Segments and their columns by name; see the head of this file.
