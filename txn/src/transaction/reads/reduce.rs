@@ -246,7 +246,7 @@ impl Transaction {
     /// Prepares a scan of `span` at S, in ascending order, that the leaseholders reduce by `program`.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when the ranges of the span cannot be found.
+    /// [`Error::Unavailable`](crate::Error::Unavailable) when the ranges of the span cannot be found.
     #[crate::boxed]
     pub async fn pushdown_scan(&mut self, span: Span, program: Bytes) -> Result<PushdownScan> {
         self.resolve_deferred_start().await?;
