@@ -27,6 +27,7 @@ pub enum Run<'a> {
 
 impl Run<'_> {
     /// The number of its entries.
+    #[inline]
     pub fn count(&self) -> usize {
         match self {
             Run::Pair(..) => 1,

@@ -162,12 +162,12 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         if reverse { self.scan_reverse(Keyspace::Data, span) } else { self.scan(Keyspace::Data, span) }
     }
 
-    /// The pairs of an ascending [`Engine::scan_live`], borrowed. It costs more to open, and less for each pair.
+    /// The pairs of an ascending [`Engine::scan_live`], borrowed and in runs, for long scans.
     fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
         Box::new(cursor::LendingCursor::new(self.scan_live(span, false, needed_from)))
     }
 
-    /// [`Engine::scan_live`] for many ascending spans within `bounds`. It costs more to open, and less for each span.
+    /// [`Engine::scan_live`] for many ascending spans within `bounds`. A span costs no search from the top.
     fn span_cursor<'a>(&'a self, _bounds: &Span, needed_from: u64) -> Box<dyn SpanCursor + 'a> {
         Box::new(cursor::RescanningCursor { engine: self, needed_from, pairs: None })
     }

@@ -104,7 +104,7 @@ fn cost_in_bytes(run: &Run<'_>) -> usize {
         Run::Pair(key, stored) => KEY_VISIT_COST_BYTES + key.len() + stored.len(),
         Run::Rows { rows, .. } => rows.iter().map(|row| KEY_VISIT_COST_BYTES + row.len()).sum(),
         Run::Segment(segment, rows) => {
-            rows.len() * (KEY_VISIT_COST_BYTES + segment.pair_bytes()) / CACHED_ROW_COST_DIVISOR
+            KEY_VISIT_COST_BYTES + rows.len() * (KEY_VISIT_COST_BYTES + segment.pair_bytes()) / CACHED_ROW_COST_DIVISOR
         }
     }
 }

@@ -160,7 +160,8 @@ impl PushdownExecution {
     /// Whether a join is certain to drop a stored row.
     #[inline(always)]
     fn has_no_match(&self, row: &[u8]) -> bool {
-        self.join_filters.iter().any(|filter| filter.integer_column.is_some_and(|id| filter.keys.excludes(row, id)))
+        let excludes = |filter: &JoinFilter| filter.integer_column.is_some_and(|id| filter.keys.excludes(row, id));
+        !self.join_filters.is_empty() && self.join_filters.iter().any(excludes)
     }
 
     /// Takes a row that has its large values inline. `stored` is its form in the output, if pairs are sent.

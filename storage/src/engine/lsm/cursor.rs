@@ -1,36 +1,31 @@
-//! A [`PairCursor`] over memtables and tables: values stay in their blocks.
+//! The ascending cursor over the memtables and tables of Data: values stay in their blocks.
 //!
 //! ```text
 //!   lane   one sorted source, positioned at an entry: a run of tables, a row of a memtable's blocks, or a skip list
 //!   lanes  sorted by their keys; the first yields its entry, advances, and sinks to its new position
 //! ```
 //! Where sources do not interleave, an entry costs one comparison. So does a seek, for each lane that is already past
-//! its key. Most entries cost none, since the first lane lends them in runs (`runs.rs`).
+//! its key. In a long scan most entries cost none, since the first lane lends them in runs (`run_cursor.rs`).
 //!
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
 use super::dead_spans::SpanSkippingView;
 use super::memtable::MemtableIter;
-use super::runs::{LaneSegment, read_block_rows, visible_row};
+use super::runs::{LaneSegment, SegmentWalk};
 use super::scan::VersionedWrite;
 use super::table::BlockAdmission;
 use super::table_cursor::TableCursor;
-use crate::engine::segment::SegmentCache;
-use crate::engine::{Pair, PairCursor, Run, RunKinds, Segment, SpanCursor};
+use crate::engine::{Pair, SpanCursor};
 use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span, invariant};
-use bytes::Bytes;
-use std::cmp::Ordering;
+use bytes::{Bytes, BytesMut};
+use std::cmp::{Ordering, Reverse};
 use std::ops::Range;
-use std::sync::Arc;
 
-/// A run of a segment costs about as much as decoding ten rows, so it needs more to be worth it. One of a block costs little.
-const MIN_SEGMENT_RUN_ROWS: usize = 16;
-const MIN_BLOCK_RUN_ROWS: usize = 4;
-/// After so many entries in a row that began no run, the cursor pauses between its searches, so that interleaved lanes and
-/// queues rarely pay for them.
-const MAX_FAILED_RUN_SEARCHES: u64 = 6;
-const ENTRIES_BETWEEN_RUN_SEARCHES: u8 = 15;
+/// The keys that a cursor returns share buffers, since an allocation for each costs a short scan more than finding its rows.
+/// A buffer has room for so many keys like its first, up to so many bytes.
+const KEYS_PER_BUFFER: usize = 32;
+const MAX_KEY_BUFFER_BYTES: usize = 1 << 10;
 
 /// The current entry of a lane.
 #[derive(Default)]
@@ -54,23 +49,35 @@ impl MergeInputEntry {
 /// Pairs of a block that a memtable keeps, with the batch that wrote them.
 pub(super) type BlockPart = (SortedBlock, Range<usize>, u64);
 
-enum MergeInputCursor {
+pub(super) enum MergeInputCursor {
     Tables(TableCursor),
     Blocks { current: Option<BlockPart>, rest: std::vec::IntoIter<BlockPart> },
     List(Box<MemtableIter>),
 }
 
-struct MergeInput {
-    entry: MergeInputEntry,
-    input: MergeInputCursor,
+pub(super) struct MergeInput {
+    pub entry: MergeInputEntry,
+    pub input: MergeInputCursor,
     /// Made by the first search for a segment, so that lanes stay small.
-    segment: Option<Box<LaneSegment>>,
+    pub segment: Option<Box<LaneSegment>>,
+    /// While it is set, `entry` has the key of a plain row, but the value of an earlier one.
+    pub walk: Option<Box<SegmentWalk>>,
+    /// 0 for a memtable. Of two runs of tables, the one with older versions has the greater depth.
+    depth: usize,
 }
 
 impl MergeInput {
+    /// Of two lanes at one key, the one with the greater result has the newer version. A walk knows no batch of a table's row.
+    fn recency(&self) -> (Reverse<usize>, u64) {
+        (Reverse(self.depth), self.entry.batch)
+    }
+
     /// Moves to the next entry; `false` at the end.
     #[inline]
     fn advance(&mut self) -> Result<bool, Error> {
+        if self.walk.is_some() {
+            return self.advance_walk(None);
+        }
         let entry = &mut self.entry;
         match &mut self.input {
             MergeInputCursor::Tables(tables) => tables.advance(entry),
@@ -87,20 +94,15 @@ impl MergeInput {
                 let Some((block, _, batch)) = current else { return Ok(false) };
                 (entry.block, entry.batch) = (block.bytes().clone(), *batch);
             },
-            MergeInputCursor::List(source) => {
-                let Some((key, written)) = source.next().transpose()? else { return Ok(false) };
-                entry.key.clear();
-                entry.key.extend_from_slice(&key);
-                entry.batch = written.batch;
-                entry.value = written.value.as_ref().map(|value| 0..value.len());
-                entry.block = written.value.unwrap_or_default();
-                Ok(true)
-            }
+            MergeInputCursor::List(list) => Ok(list.advance(entry)),
         }
     }
 
     /// Moves from an entry below `key` to the first that is not; `false` at the end.
     fn advance_to(&mut self, key: &[u8]) -> Result<bool, Error> {
+        if self.walk.is_some() {
+            return self.advance_walk(Some(key));
+        }
         match &mut self.input {
             MergeInputCursor::Tables(tables) => tables.skip_blocks_below(key),
             MergeInputCursor::Blocks { current, rest } => {
@@ -123,51 +125,33 @@ impl MergeInput {
         Ok(false)
     }
 
-    /// The rows of a cached segment from the current entry, which is a plain row, up to `bound`.
-    fn find_segment_run(
-        &mut self,
-        cache: &Arc<SegmentCache>,
-        (bound, id_limit): (Option<&[u8]>, u64),
-    ) -> Option<(Arc<Segment>, Range<usize>)> {
-        let (key, lane) = (&self.entry.key, self.segment.get_or_insert_default());
-        let rows_below =
-            |segment: &Segment, end: &[u8]| segment.run_from(key, bound.map_or(end, |bound| bound.min(end)));
-        let (segment, rows) = match &self.input {
-            MergeInputCursor::Tables(tables) => {
-                let position = tables.position()?;
-                let segment = lane.in_table(cache, &position, key)?;
-                (segment, rows_below(segment, position.end)?)
-            }
-            MergeInputCursor::Blocks { current: Some(part @ (block, places, _)), .. } => {
-                let segment = lane.in_block(cache, part)?;
-                (segment, rows_below(segment, &Span::point(block.key(places.end - 1)).end)?)
-            }
-            _ => return None,
-        };
-        (segment.greatest_id() < id_limit).then(|| (segment.clone(), rows))
+    /// Moves a lane that walks over a segment to its next entry that is not below `least`; `false` at the end.
+    #[inline(never)]
+    fn advance_walk(&mut self, least: Option<&[u8]>) -> Result<bool, Error> {
+        let Some(walk) = &mut self.walk else { unreachable!("the lane walks") };
+        if walk.advance(least, &mut self.entry.key) {
+            return Ok(true);
+        }
+        let end = walk.end_key();
+        self.end_walk(least.map_or(&end[..], |least| least.max(&end)))
     }
 
-    /// Advances over the next plain rows in the current block, if they are below `bound`, and appends their positions.
-    fn read_rows(&mut self, limits: (Option<&[u8]>, u64), rows: &mut Vec<Range<usize>>) {
-        match &mut self.input {
-            MergeInputCursor::Tables(tables) => tables.read_rows(&mut self.entry, limits, rows),
-            MergeInputCursor::Blocks { current: Some(part), .. } => {
-                read_block_rows(part, &mut self.entry, limits, rows)
-            }
-            _ => {}
+    /// Returns to the blocks, at the first entry that is not below `key`, which is above the first of the walk.
+    pub(super) fn end_walk(&mut self, key: &[u8]) -> Result<bool, Error> {
+        if let Some(walk) = self.walk.take() {
+            self.entry.key = walk.cursor_key;
         }
+        self.advance_to(key)
     }
 }
 
 /// The newest entries of a span of Data as of a view.
 pub(super) struct MergeCursor<'a> {
-    lanes: Vec<MergeInput>,
-    /// Lanes that have not read their first entry.
+    pub lanes: Vec<MergeInput>,
+    /// Lanes that have not read their first entry. The runs of tables come last, the newest first.
     unread: Vec<MergeInputCursor>,
     /// Whether the entry of the first lane has been returned or skipped.
     is_taken: bool,
-    /// Set whenever the first lane meets or passes another.
-    has_interleaved: bool,
     live: SpanSkippingView<'a>,
     /// The current entry, if it was looked up between two dead spans.
     lone: MergeInputEntry,
@@ -188,23 +172,51 @@ impl<'a> MergeCursor<'a> {
             let runs = layers.tables.runs(Keyspace::Data, span);
             unread.extend(runs.into_iter().map(|run| MergeInputCursor::Tables(TableCursor::new(run))));
         }
-        MergeCursor {
-            lanes: Vec::new(),
-            unread,
-            is_taken: false,
-            has_interleaved: false,
-            live,
-            lone: MergeInputEntry::default(),
-        }
+        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: MergeInputEntry::default() }
     }
 
-    #[cold]
+    /// Sets when the cache takes the blocks that the cursor reads.
+    pub(super) fn with_admission(mut self, admission: BlockAdmission) -> MergeCursor<'a> {
+        for input in &mut self.unread {
+            if let MergeInputCursor::Tables(tables) = input {
+                tables.admission = admission;
+            }
+        }
+        self
+    }
+
+    /// The lane of the entry that was returned last; `None` if that was looked up between two dead spans.
+    #[inline]
+    pub(super) fn current_lane(&self) -> Option<&MergeInput> {
+        if self.live.is_seek_due() { None } else { self.lanes.first() }
+    }
+
+    /// The entry that was returned last.
+    #[inline]
+    pub(super) fn current_entry(&self) -> &MergeInputEntry {
+        self.current_lane().map_or(&self.lone, |lane| &lane.entry)
+    }
+
+    /// Reads the first entry of each lane.
+    #[inline(never)]
     fn start(&mut self) -> Result<(), Error> {
         while let Some(input) = self.unread.pop() {
-            self.lanes.insert(0, MergeInput { entry: MergeInputEntry::default(), input, segment: None });
-            self.advance_first()?;
+            let depth = if matches!(input, MergeInputCursor::Tables(_)) { self.unread.len() + 1 } else { 0 };
+            let mut lane = MergeInput { entry: MergeInputEntry::default(), input, segment: None, walk: None, depth };
+            if lane.advance()? {
+                self.lanes.insert(0, lane);
+                self.sift_down_first()?;
+            }
         }
         Ok(())
+    }
+
+    /// Drops all entries that are still to come.
+    #[cold]
+    fn close(&mut self) {
+        self.lanes.clear();
+        self.unread.clear();
+        self.live.take_seek();
     }
 
     #[inline]
@@ -242,7 +254,7 @@ impl<'a> MergeCursor<'a> {
 
     /// Moves to the next entry that has a value and is not skipped. Returns it with the position of that value.
     #[inline]
-    fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&MergeInputEntry, Range<usize>)>, Error> {
+    pub(super) fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&MergeInputEntry, Range<usize>)>, Error> {
         loop {
             if self.live.is_seek_due() {
                 if let Some(pair) = self.live.next_without_seek(end)? {
@@ -268,7 +280,6 @@ impl<'a> MergeCursor<'a> {
 
     /// Moves the first lane to its sorted position among the others.
     fn sift_down_first(&mut self) -> Result<(), Error> {
-        self.has_interleaved = true;
         let mut at = 0;
         while let [lane, next, ..] = &mut self.lanes[at..] {
             match lane.entry.key.cmp(&next.entry.key) {
@@ -278,7 +289,7 @@ impl<'a> MergeCursor<'a> {
                     at += 1;
                 }
                 Ordering::Equal => {
-                    if lane.entry.batch > next.entry.batch {
+                    if lane.recency() > next.recency() {
                         std::mem::swap(lane, next);
                     }
                     if !lane.advance()? {
@@ -293,98 +304,24 @@ impl<'a> MergeCursor<'a> {
     }
 }
 
-/// A cursor for one long span, which lends runs.
-pub(super) struct RunCursor<'a> {
-    cursor: MergeCursor<'a>,
-    segments: &'a Arc<SegmentCache>,
-    /// The rows of a run have IDs below this.
-    id_limit: u64,
-    /// The positions of the rows that were lent last.
-    rows: Vec<Range<usize>>,
-    /// The searches since the last one that found a run.
-    failed_searches: u64,
-    /// The entries to lend singly before the next search for a run.
-    pause: u8,
-}
-
-impl<'a> RunCursor<'a> {
-    pub(super) fn new(mut cursor: MergeCursor<'a>, segments: &'a Arc<SegmentCache>, id_limit: u64) -> RunCursor<'a> {
-        for input in &mut cursor.unread {
-            if let MergeInputCursor::Tables(tables) = input {
-                tables.admission = BlockAdmission::OnSecondMiss;
-            }
-        }
-        RunCursor { cursor, segments, id_limit, rows: Vec::new(), failed_searches: 0, pause: 0 }
-    }
-}
-
-impl PairCursor for RunCursor<'_> {
-    fn next_pair(&mut self) -> Result<Option<(&[u8], &[u8])>, Error> {
-        Ok(self.cursor.next_value(None)?.map(|(entry, value)| (&entry.key[..], &entry.block[value])))
-    }
-
-    fn next_run(&mut self, kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
-        if self.pause > 0 {
-            self.pause -= 1;
-            // Another pause follows, unless all entries of this one came from one lane.
-            if self.pause == 0 && std::mem::take(&mut self.cursor.has_interleaved) {
-                self.pause = ENTRIES_BETWEEN_RUN_SEARCHES;
-            }
-            return Ok(self.next_pair()?.map(|(key, value)| Run::Pair(key, value)));
-        }
-        // Find the entry with which a run would begin. One between two dead spans was looked up, and is in no lane.
-        let Some((_, value)) = self.cursor.next_value(None)? else { return Ok(None) };
-        if self.cursor.live.is_seek_due() {
-            return Ok(Some(Run::Pair(&self.cursor.lone.key, &self.cursor.lone.block)));
-        }
-        let [lane, others @ ..] = &mut self.cursor.lanes[..] else { unreachable!("the entry is in the first lane") };
-        let limits = (others.first().map(|next| &next.entry.key[..]), self.id_limit);
-        self.rows.clear();
-        if let Some(first_row) = visible_row(&lane.entry.block, value.clone(), self.id_limit) {
-            // Lend a slice of a cached segment, and seek past it.
-            if kinds.segments
-                && let Some((segment, rows)) = lane.find_segment_run(self.segments, limits)
-                && rows.len() >= MIN_SEGMENT_RUN_ROWS
-            {
-                let run = Run::Segment(segment, rows);
-                self.cursor.seek(&run.end_key())?;
-                self.failed_searches = 0;
-                return Ok(Some(run));
-            }
-            // Or else lend the rest of the block.
-            self.rows.push(first_row);
-            if kinds.rows {
-                lane.read_rows(limits, &mut self.rows);
-            }
-        }
-        self.failed_searches = if self.rows.len() >= MIN_BLOCK_RUN_ROWS { 0 } else { self.failed_searches + 1 };
-        if self.failed_searches >= MAX_FAILED_RUN_SEARCHES {
-            (self.pause, self.cursor.has_interleaved) = (ENTRIES_BETWEEN_RUN_SEARCHES, false);
-        }
-        let entry = &self.cursor.lanes[0].entry;
-        Ok(Some(match &self.rows[..] {
-            [] | [_] => Run::Pair(&entry.key, &entry.block[value]),
-            rows => Run::Rows { block: &entry.block, rows, last_key: &entry.key },
-        }))
-    }
-}
-
-/// A cursor that jumps from span to span.
+/// A cursor that returns owned pairs, and may jump from span to span. It ends after the first error.
 pub(super) struct SeekingCursor<'a> {
     cursor: MergeCursor<'a>,
-    /// The end of the current span.
-    end: Vec<u8>,
+    /// The end of the current span; `None` if the cursor reads all that it was opened for.
+    end: Option<Vec<u8>>,
+    /// The room for further keys.
+    keys: BytesMut,
 }
 
 impl<'a> SeekingCursor<'a> {
-    pub(super) fn new(cursor: MergeCursor<'a>, end: Vec<u8>) -> SeekingCursor<'a> {
-        SeekingCursor { cursor, end }
+    pub(super) fn new(cursor: MergeCursor<'a>, end: Option<Vec<u8>>) -> SeekingCursor<'a> {
+        SeekingCursor { cursor, end, keys: BytesMut::new() }
     }
 }
 
 impl SpanCursor for SeekingCursor<'_> {
     fn seek(&mut self, span: &Span) -> Result<(), Error> {
-        self.end.clone_from(&span.end);
+        self.end.get_or_insert_default().clone_from(&span.end);
         self.cursor.start()?;
         if self.cursor.live.is_seek_due() {
             self.cursor.skip_dead_spans()?;
@@ -397,7 +334,17 @@ impl Iterator for SeekingCursor<'_> {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        let next = self.cursor.next_value(Some(&self.end)).transpose()?;
-        Some(next.map(|(entry, value)| (Bytes::copy_from_slice(&entry.key), entry.block.slice(value))))
+        let (entry, value) = match self.cursor.next_value(self.end.as_deref()) {
+            Ok(next) => next?,
+            Err(error) => {
+                self.cursor.close();
+                return Some(Err(error));
+            }
+        };
+        if self.keys.capacity() < entry.key.len() {
+            self.keys = BytesMut::with_capacity((entry.key.len() * KEYS_PER_BUFFER).min(MAX_KEY_BUFFER_BYTES));
+        }
+        self.keys.extend_from_slice(&entry.key);
+        Some(Ok((self.keys.split().freeze(), entry.block.slice(value))))
     }
 }

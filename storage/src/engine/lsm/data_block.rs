@@ -14,7 +14,7 @@
 //! Every function returns `None` for a block that is malformed.
 
 use super::cursor::MergeInputEntry;
-use super::runs::visible_row;
+use super::runs::{RunLimits, visible_row};
 use std::ops::Range;
 
 const END_OF_ENTRIES_MARKER: u8 = 0xff;
@@ -49,26 +49,36 @@ impl BlockReader {
     pub(super) fn read(&mut self, entry: &mut MergeInputEntry) -> Option<()> {
         let stored = self.parse(&entry.block)?;
         stored.complete_key(&entry.block, &mut entry.key);
-        (entry.batch, entry.value) = (stored.batch, stored.value);
+        entry.batch = stored.batch;
+        entry.value = stored.value;
         Some(())
     }
 
-    /// Reads on while the entries are plain rows with IDs below `id_limit`, and appends their positions. Of the keys only
-    /// the last is put together, in `entry`. An entry that is malformed is left to [`BlockReader::read`].
-    pub(super) fn read_rows(&mut self, entry: &mut MergeInputEntry, id_limit: u64, rows: &mut Vec<Range<usize>>) {
+    /// Reads on while the entries are plain rows within the `limits`, and appends their positions. Of the keys only the last
+    /// is put together, in `entry`. An entry that is malformed is left to [`BlockReader::read`].
+    pub(super) fn read_rows(
+        &mut self,
+        entry: &mut MergeInputEntry,
+        limits: RunLimits<'_>,
+        rows: &mut Vec<Range<usize>>,
+    ) {
         let block = &entry.block[..];
-        let (mut reader, mut last_restart, mut last) = (*self, None, None);
+        let mut reader = *self;
+        let mut last_restart: Option<&[u8]> = None;
+        let mut last = None;
         while let Some(stored) = reader.parse(block)
-            && let Some(row) = stored.value.clone().and_then(|value| visible_row(block, value, id_limit))
+            && limits.bound.is_none_or(|bound| stored.is_below(bound, block, last_restart.unwrap_or(&entry.key)))
+            && let Some(row) = stored.value.clone().and_then(|value| visible_row(block, value, limits.id_limit))
         {
             rows.push(row);
             if self.is_at_restart() {
-                last_restart = Some(stored.key.clone());
+                last_restart = Some(&block[stored.key.clone()]);
             }
-            (*self, last) = (reader, Some(stored));
+            *self = reader;
+            last = Some(stored);
         }
         if let Some(key) = last_restart {
-            block[key].clone_into(&mut entry.key);
+            key.clone_into(&mut entry.key);
         }
         if let Some(last) = last {
             last.complete_key(block, &mut entry.key);
@@ -110,6 +120,14 @@ impl StoredEntry {
     fn complete_key(&self, block: &[u8], key: &mut Vec<u8>) {
         key.truncate(self.shared);
         key.extend_from_slice(&block[self.key.clone()]);
+    }
+
+    /// Whether its key is below `bound`, given an earlier key since the last restart that is below it too.
+    #[inline]
+    fn is_below(&self, bound: &[u8], block: &[u8], earlier: &[u8]) -> bool {
+        let Some(shared) = earlier.get(..self.shared) else { return false };
+        // Shared bytes that differ from those of the bound are less than them, as they are in the earlier key.
+        bound.strip_prefix(shared).is_none_or(|rest| block[self.key.clone()] < *rest)
     }
 }
 
@@ -158,27 +176,29 @@ impl<'a> RestartPoints<'a> {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn varint(block: &[u8], at: &mut usize) -> Option<u64> {
     let mut value = 0;
-    for shift in (0..u64::BITS).step_by(7) {
+    let mut shift = 0;
+    while shift < u64::BITS {
         let byte = *block.get(*at)?;
         *at += 1;
         value |= u64::from(byte & 0x7f) << shift;
         if byte < 0x80 {
             return Some(value);
         }
+        shift += 7;
     }
     None
 }
 
-#[inline]
+#[inline(always)]
 fn length(block: &[u8], at: &mut usize) -> Option<usize> {
     varint(block, at).filter(|length| *length <= block.len() as u64).map(|length| length as usize)
 }
 
 /// Moves past a length and so many bytes, and returns where those lie.
-#[inline]
+#[inline(always)]
 fn field(block: &[u8], at: &mut usize) -> Option<Range<usize>> {
     let bytes = length(block, at)?;
     *at += bytes;

@@ -4,7 +4,7 @@
 //! an ingest brings new values into the tables, and each raises the manifest's batch. So a stale file is recognized, even if a
 //! release that ignores it has run in between. The spans of later batches return when the Raft log is replayed.
 
-use super::cursor::{MergeCursor, SeekingCursor};
+use super::cursor::MergeCursor;
 use super::files::{encode_side_file, read_side_file};
 use super::memtable::{Memtable, MemtableKey};
 use super::scan::{self, VersionedWrite};
@@ -123,61 +123,49 @@ impl<'a> SpanSkippingView<'a> {
         let rest = if self.reverse { Span::new(far, near) } else { Span::new(near, far) };
         (rest.start < rest.end).then_some(rest)
     }
-
-    fn entries(&self, span: &Span) -> MergeIter<'static, VersionedWrite> {
-        scan::entries(&self.layers, self.view.batch, Keyspace::Data, span, self.reverse)
-    }
 }
 
-/// A scan of Data that skips dead spans. It begins as a plain scan, which is the cheapest to open. At its first seek an
-/// ascending scan changes to a cursor; a descending one is opened again at each.
-pub(super) struct SpanSkippingScan<'a> {
-    plain: Option<(SpanSkippingView<'a>, MergeIter<'static, VersionedWrite>)>,
-    cursor: Option<Box<SeekingCursor<'a>>>,
+/// A descending scan of Data that skips dead spans. It is opened again at each seek.
+pub(super) struct DescendingLiveScan<'a> {
+    live: SpanSkippingView<'a>,
+    /// `None` after a seek beyond the end.
+    entries: Option<MergeIter<'static, VersionedWrite>>,
 }
 
-impl<'a> SpanSkippingScan<'a> {
+impl<'a> DescendingLiveScan<'a> {
     /// `span` is not empty.
-    pub(super) fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> SpanSkippingScan<'a> {
-        let live = SpanSkippingView::new(engine, span, reverse, needed_from);
-        let entries = live.entries(span);
-        SpanSkippingScan { plain: Some((live, entries)), cursor: None }
+    pub(super) fn new(engine: &'a LsmEngine, span: &Span, needed_from: u64) -> DescendingLiveScan<'a> {
+        let mut scan =
+            DescendingLiveScan { live: SpanSkippingView::new(engine, span, true, needed_from), entries: None };
+        scan.entries = Some(scan.open(span));
+        scan
     }
 
-    fn seek(&mut self) {
-        let Some((mut live, _)) = self.plain.take() else { return };
-        let Some(rest) = live.take_seek() else { return };
-        if live.reverse {
-            let entries = live.entries(&rest);
-            self.plain = Some((live, entries));
-        } else {
-            self.cursor = Some(Box::new(SeekingCursor::new(MergeCursor::new(live, &rest), rest.end)));
-        }
+    fn open(&self, span: &Span) -> MergeIter<'static, VersionedWrite> {
+        scan::entries(&self.live.layers, self.live.view.batch, Keyspace::Data, span, true)
     }
 }
 
-impl Iterator for SpanSkippingScan<'_> {
+impl Iterator for DescendingLiveScan<'_> {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        while let Some((live, entries)) = &mut self.plain {
-            if live.is_seek_due() {
-                if let Some(pair) = live.next_without_seek(None).transpose() {
+        loop {
+            if self.live.is_seek_due() {
+                if let Some(pair) = self.live.next_without_seek(None).transpose() {
                     return Some(pair.map(|(key, value)| (key.into(), value)));
                 }
-                self.seek();
-                continue;
+                self.entries = self.live.take_seek().map(|rest| self.open(&rest));
             }
-            let (key, VersionedWrite { value, .. }) = match entries.next()? {
+            let (key, VersionedWrite { value, .. }) = match self.entries.as_mut()?.next()? {
                 Ok(entry) => entry,
                 Err(error) => return Some(Err(error)),
             };
-            if !live.should_skip(&key, value.as_deref())
+            if !self.live.should_skip(&key, value.as_deref())
                 && let Some(value) = value
             {
                 return Some(Ok((key, value)));
             }
         }
-        self.cursor.as_mut()?.next()
     }
 }

@@ -14,7 +14,7 @@
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
 use super::blocks::KeyspaceBlocks;
-use super::cursor::BlockPart;
+use super::cursor::{BlockPart, MergeInputEntry};
 use super::sample::WriteSamples;
 use super::scan::{self, VersionedWrite};
 use super::table;
@@ -401,6 +401,24 @@ impl MemtableIter {
         }
     }
 
+    /// Like [`Iterator::next`], into the entry of a lane; `false` at the end.
+    pub(super) fn advance(&mut self, entry: &mut MergeInputEntry) -> bool {
+        let Some((key, VersionedWrite { batch, value })) = self.next_entry() else { return false };
+        self.keys[key].clone_into(&mut entry.key);
+        entry.batch = batch;
+        entry.value = value.as_ref().map(|value| 0..value.len());
+        entry.block = value.unwrap_or_default();
+        true
+    }
+
+    #[inline]
+    fn next_entry(&mut self) -> Option<SkipListEntry> {
+        if self.ready.len() == 0 && !self.done {
+            self.refill();
+        }
+        self.ready.next()
+    }
+
     fn refill(&mut self) {
         let bounds = (self.low.as_ref().map(Vec::as_slice), self.high.as_ref().map(Vec::as_slice));
         let (found, keys) = self.memtable.read(self.keyspace, bounds, self.reverse, self.batch, self.step);
@@ -418,10 +436,7 @@ impl Iterator for MemtableIter {
     type Item = Result<(Bytes, VersionedWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if self.ready.len() == 0 && !self.done {
-            self.refill();
-        }
-        self.ready.next().map(|(key, written)| Ok((self.keys.slice(key), written)))
+        self.next_entry().map(|(key, written)| Ok((self.keys.slice(key), written)))
     }
 }
 

@@ -17,8 +17,8 @@
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
 //! | `read_view.rs` | reads through such a view |
 //! | `scan.rs` | merges memtables and tables for a span |
-//! | `cursor.rs` | merges them for long scans, with values that stay in their blocks |
-//! | `runs.rs` | lends many rows at once, from a block or from a cached segment |
+//! | `cursor.rs` | merges them for ascending scans of Data, with values that stay in their blocks |
+//! | `run_cursor.rs`, `runs.rs` | lend many rows at once, from a block or from a cached segment |
 //! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
 //! | `table_blocks.rs`, `data_block.rs` | find and load the blocks of a table, and parse one |
 //! | `dead_spans.rs` | stores the spans of deleted keys, and scans past them |
@@ -60,6 +60,7 @@ mod newest;
 mod pace;
 mod read_view;
 mod reverse_cursor;
+mod run_cursor;
 mod runs;
 mod sample;
 mod scan;
@@ -74,14 +75,15 @@ mod version;
 mod views;
 mod write;
 
-use self::cursor::{RunCursor, SeekingCursor};
-use self::dead_spans::SpanSkippingScan;
+use self::cursor::SeekingCursor;
+use self::dead_spans::DescendingLiveScan;
 use self::files::{DiskFiles, FileOperations};
 use self::inventory::{InventoryEdit, TableInventory};
 use self::manifest::Manifest;
 use self::memtable::{LookupResult, Memtable};
 use self::pace::WriteThrottle;
 use self::read_view::LsmView;
+use self::run_cursor::RunCursor;
 use self::scan::SpanScan;
 use self::scrub::ScrubState;
 use self::space::SpaceState;
@@ -455,7 +457,11 @@ impl Engine for LsmEngine {
         if span.start >= span.end {
             return Box::new(std::iter::empty());
         }
-        Box::new(SpanSkippingScan::new(self, span, reverse, needed_from))
+        if reverse {
+            Box::new(DescendingLiveScan::new(self, span, needed_from))
+        } else {
+            Box::new(SeekingCursor::new(self.merge_cursor(span, needed_from), None))
+        }
     }
 
     fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
@@ -463,7 +469,7 @@ impl Engine for LsmEngine {
     }
 
     fn span_cursor<'a>(&'a self, bounds: &Span, needed_from: u64) -> Box<dyn super::SpanCursor + 'a> {
-        Box::new(SeekingCursor::new(self.merge_cursor(bounds, needed_from), Vec::new()))
+        Box::new(SeekingCursor::new(self.merge_cursor(bounds, needed_from), Some(Vec::new())))
     }
 
     fn view(&self) -> Box<dyn EngineView> {

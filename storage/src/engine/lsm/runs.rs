@@ -4,12 +4,14 @@
 //!   table file       │ blocks that begin in the first 64 KiB │ in the second │ ...      one segment each
 //!   memtable block   │ the first 1,024 pairs │ the next │ ...
 //! ```
-//! A lane finds each entry in its blocks, as if there were no segments. After the run of a segment it seeks past that run,
-//! so of a cached segment one block is read. Without a segment, a run is the rest of a block.
+//! A lane finds the first row of a cached segment in its blocks. From there it walks over the segment's keys, and after the
+//! last it seeks past them. So it reads one block of the segment, however many rows of other lanes lie in between. Without a
+//! segment, a run ends with its block at the latest.
 
 use super::cursor::{BlockPart, MergeInputEntry};
 use super::table::{BlockAdmission, Table};
 use super::table_cursor::{TableCursor, TablePosition};
+use crate::engine::Run;
 use crate::engine::segment::{
     EntryVisitor, Segment, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row,
 };
@@ -21,6 +23,15 @@ use std::sync::Arc;
 /// The pairs of a segment of a memtable's block, and the most of a run in such a block.
 const BLOCK_SEGMENT_PAIRS: usize = 1_024;
 const MAX_BLOCK_RUN_PAIRS: usize = 32;
+
+/// The limits of a run.
+#[derive(Clone, Copy)]
+pub(super) struct RunLimits<'a> {
+    /// Its keys are below this one, which is the next key of another lane.
+    pub bound: Option<&'a [u8]>,
+    /// Its rows have IDs below this.
+    pub id_limit: u64,
+}
 
 /// The segment in which a lane is, so that the cache is asked once for each.
 #[derive(Default)]
@@ -38,7 +49,8 @@ impl LaneSegment {
         position: &TablePosition<'_>,
         key: &[u8],
     ) -> Option<&Arc<Segment>> {
-        let (origin, number) = (SegmentOrigin::Table(position.table.id), position.segment_number());
+        let origin = SegmentOrigin::Table(position.table.id);
+        let number = position.segment_number();
         if self.place.replace((origin, number)) != Some((origin, number)) {
             let entries = Box::new(TableSegment { table: position.table.clone(), number });
             let name = SegmentName::new(origin, &number.to_le_bytes());
@@ -52,7 +64,8 @@ impl LaneSegment {
         let (block, places, batch) = part;
         let first = (places.start - 1) / BLOCK_SEGMENT_PAIRS * BLOCK_SEGMENT_PAIRS;
         // A batch may write several blocks. The cursor keeps them alive, so the addresses of their keys differ.
-        let (origin, first_key) = (SegmentOrigin::Batch(*batch), block.key(first));
+        let origin = SegmentOrigin::Batch(*batch);
+        let first_key = block.key(first);
         let place = (origin, first_key.as_ptr().addr() as u64);
         if self.place.replace(place) != Some(place) {
             let end = block.count().min(first + BLOCK_SEGMENT_PAIRS);
@@ -65,20 +78,59 @@ impl LaneSegment {
     }
 }
 
-/// Advances a lane over the next plain rows of a memtable's block, if they are below `bound`, and appends their positions.
+/// The position of a lane that walks over the keys of a segment, while its cursor stays behind in the blocks.
+pub(super) struct SegmentWalk {
+    pub segment: Arc<Segment>,
+    /// The current row, and those after it up to an interruption or the end of the lane's span.
+    rows: Range<usize>,
+    /// The key at which the cursor has stayed. It needs that to read on.
+    pub cursor_key: Vec<u8>,
+}
+
+impl SegmentWalk {
+    /// A walk over `rows`, which begins where the cursor is.
+    pub(super) fn new(segment: Arc<Segment>, rows: Range<usize>) -> SegmentWalk {
+        SegmentWalk { cursor_key: segment.key(rows.start), segment, rows }
+    }
+
+    /// The run from the current row up to `bound`. Its last row becomes the current one.
+    pub(super) fn take_run(&mut self, bound: Option<&[u8]>) -> Run<'static> {
+        let Range { start, end } = self.rows;
+        let end = bound.map_or(end, |bound| self.segment.seek(start + 1..end, bound));
+        let end = start + self.segment.run_length(end - start);
+        self.rows.start = end - 1;
+        Run::Segment(self.segment.clone(), start..end)
+    }
+
+    /// Moves to the next row that is not below `least`, and puts its key into `key`; `false` if there is none.
+    pub(super) fn advance(&mut self, least: Option<&[u8]>, key: &mut Vec<u8>) -> bool {
+        let later = self.rows.start + 1..self.rows.end;
+        self.rows.start = least.map_or(later.start, |least| self.segment.seek(later, least));
+        if self.rows.is_empty() {
+            return false;
+        }
+        self.segment.copy_key(self.rows.start, key);
+        true
+    }
+
+    /// The least key above those of its rows.
+    pub(super) fn end_key(&self) -> Vec<u8> {
+        Span::point(&self.segment.key(self.rows.end - 1)).end
+    }
+}
+
+/// Advances a lane over the next plain rows of a memtable's block within the `limits`, and appends their positions.
 pub(super) fn read_block_rows(
     (block, places, _): &mut BlockPart,
     entry: &mut MergeInputEntry,
-    (bound, id_limit): (Option<&[u8]>, u64),
+    limits: RunLimits<'_>,
     rows: &mut Vec<Range<usize>>,
 ) {
     let end = places.end.min(places.start + MAX_BLOCK_RUN_PAIRS);
-    if bound.is_some_and(|bound| block.key(end - 1) >= bound) {
-        return;
-    }
-    while places.start < end {
+    let near_bound = limits.bound.filter(|bound| block.key(end - 1) >= *bound);
+    while places.start < end && near_bound.is_none_or(|bound| block.key(places.start) < bound) {
         let value = block.value_range(places.start);
-        let Some(row) = visible_row(block.bytes(), value, id_limit) else { break };
+        let Some(row) = visible_row(block.bytes(), value, limits.id_limit) else { break };
         rows.push(row);
         places.start += 1;
     }
@@ -100,7 +152,8 @@ struct TableSegment {
 impl SegmentEntries for TableSegment {
     fn visit(&self, start: &[u8], visitor: EntryVisitor<'_>) -> Result<(), Error> {
         let rest = Span { start: start.to_vec(), ..Span::all() };
-        let (mut cursor, mut entry) = (TableCursor::new(vec![(self.table.clone(), rest)]), MergeInputEntry::default());
+        let mut cursor = TableCursor::new(vec![(self.table.clone(), rest)]);
+        let mut entry = MergeInputEntry::default();
         cursor.admission = BlockAdmission::OnSecondMiss;
         while cursor.advance(&mut entry)?
             && cursor.position().is_some_and(|position| position.segment_number() == self.number)

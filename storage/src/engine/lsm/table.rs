@@ -300,7 +300,8 @@ impl Table {
         block: &Block,
         admission: BlockAdmission,
     ) -> lsm_tree::Result<()> {
-        let (cache, place) = (&self.inner()?.cache, [self.id, *offset].map(u64::to_le_bytes));
+        let cache = &self.inner()?.cache;
+        let place = [self.id, *offset].map(u64::to_le_bytes);
         let is_repeat =
             self.keyspace == Keyspace::Data && self.tables.misses.record_and_check_repeat(hash(place.as_flattened()));
         if is_repeat || admission == BlockAdmission::AtOnce {

@@ -4,6 +4,7 @@
 
 use super::cursor::MergeInputEntry;
 use super::data_block::{BlockReader, RestartPoints};
+use super::runs::RunLimits;
 use super::table::{BlockAdmission, Table};
 use super::table_blocks::{TableBlocks, handles_from};
 use super::version::TableRun;
@@ -18,6 +19,9 @@ use std::sync::Arc;
 const MAX_HANDLES_PER_FETCH: usize = 128;
 /// The number fetched at first and after a jump: few, since the scan may end or jump again.
 const INITIAL_HANDLES_PER_FETCH: usize = 2;
+const CACHE_LINE_BYTES: usize = 64;
+/// The lines of a usual block. A larger one has few entries.
+const MAX_PREFETCHED_LINES: usize = 72;
 
 /// Reads tables in sequence, opening each when the cursor reaches it.
 pub(super) struct TableCursor {
@@ -114,19 +118,18 @@ impl TableCursor {
         Some(TablePosition { table: &blocks.table, block_offset: *block_offset, end: &span.end })
     }
 
-    /// Advances over the next plain rows of the block, if all of it is below `bound`, and appends their positions.
+    /// Advances over the next plain rows of the block within the `limits`, and appends their positions.
     pub(super) fn read_rows(
         &mut self,
         entry: &mut MergeInputEntry,
-        (bound, id_limit): (Option<&[u8]>, u64),
+        limits: RunLimits<'_>,
         rows: &mut Vec<Range<usize>>,
     ) {
-        if let Some(TableSpanBlocks { span, last_key: Some(last_key), .. }) = self.part.as_deref()
-            && last_key[..] < span.end[..]
-            && bound.is_none_or(|bound| last_key[..] < *bound)
-        {
-            self.reader.read_rows(entry, id_limit, rows);
-        }
+        let Some(TableSpanBlocks { span, last_key: Some(last_key), .. }) = self.part.as_deref() else { return };
+        let end = limits.bound.map_or(&span.end[..], |bound| bound.min(&span.end));
+        // Keys need no comparison in a block that lies wholly below the end.
+        let bound = (end <= &last_key[..]).then_some(end);
+        self.reader.read_rows(entry, RunLimits { bound, ..limits }, rows);
     }
 
     fn next_block(&mut self, entry: &mut MergeInputEntry) -> Result<bool, Error> {
@@ -137,7 +140,11 @@ impl TableCursor {
                 if let Some((block, is_last)) = part.next_block().map_err(|error| part.blocks.table.error(error))? {
                     let least = is_entered.then(|| part.span.start.as_slice().max(&self.least_key));
                     self.reader = reader_from(&block, least).ok_or_else(|| part.blocks.malformed_block_error())?;
-                    (entry.block, self.is_at_border) = (block, is_entered || is_last);
+                    if !is_entered {
+                        prefetch(&block);
+                    }
+                    entry.block = block;
+                    self.is_at_border = is_entered || is_last;
                     return Ok(true);
                 }
             }
@@ -146,6 +153,12 @@ impl TableCursor {
             part.blocks.admission = self.admission;
         }
     }
+}
+
+/// Loads a block into the processor's cache. These loads overlap, whereas the parser would wait for one entry after the other.
+fn prefetch(block: &[u8]) {
+    let lines = block.as_chunks::<CACHE_LINE_BYTES>().0.iter().take(MAX_PREFETCHED_LINES);
+    std::hint::black_box(lines.fold(0, |sum, line| sum ^ line[0]));
 }
 
 /// The last restart below `key`, or else the first.

@@ -130,7 +130,7 @@ impl Version {
         !below.any(|level| level.get(seek_table(level, key)).is_some_and(|placed| placed.may_hold(key)))
     }
 
-    /// The tables to read for `span`: each run is sorted, and a key is in each run once at most.
+    /// The tables to read for `span`: each run is sorted, and a key is in each run once at most. An earlier run has its newer version.
     pub(super) fn runs(&self, keyspace: Keyspace, span: &Span) -> Vec<TableRun> {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
         let parts = |placed: &LiveTable| {

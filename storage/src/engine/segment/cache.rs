@@ -25,6 +25,8 @@ const TYPICAL_ITEM_BYTES: u64 = 8 << 10;
 const MAX_REMEMBERED_ITEMS: u64 = 1 << 18;
 /// The cache counts as full when less than its capacity divided by this is free.
 const FREE_ROOM_DIVISOR: u64 = 16;
+/// A full cache admits no item of its capacity divided by this, or more.
+const MAX_ITEM_DIVISOR: u64 = 2;
 /// The bytes of an item besides its content: its slot, its name and its allocations.
 const ITEM_OVERHEAD_BYTES: usize = 384;
 
@@ -140,7 +142,7 @@ impl SegmentCache {
             self.insert(name.clone(), built.clone(), built.keys.size());
             index = Some(built);
         }
-        Some(Segment { name, index: index?, cache: self.clone(), entries })
+        Some(Segment { name, index: index?, cache: self.clone(), entries, is_refused: false.into() })
     }
 
     /// Evicts the segments and the columns of the origins that no new scan can reach.
@@ -169,8 +171,9 @@ impl SegmentCache {
     }
 
     fn record_use(&self, name: &SegmentName, bytes: usize) -> bool {
-        let (hash, bytes) = (FixedHasher::default().hash_one(name), weight(name, bytes));
-        self.uses.record_use(hash, bytes, self.capacity) && bytes < self.capacity / 2
+        let hash = FixedHasher::default().hash_one(name);
+        let bytes = weight(name, bytes);
+        self.uses.record_use(hash, bytes, self.capacity) && bytes < self.capacity / MAX_ITEM_DIVISOR
     }
 
     pub(super) fn insert(&self, name: SegmentName, item: Arc<dyn Any + Send + Sync>, bytes: usize) {
@@ -190,5 +193,40 @@ impl SegmentCache {
 impl std::fmt::Debug for SegmentCache {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SegmentCache").field("bytes", &self.bytes()).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+
+    const BUDGET: u64 = 1 << 20;
+
+    fn fill_rows(rows: &RowCache) {
+        let value = Bytes::from(vec![0; 200]);
+        (0..10_000_u32).for_each(|key| rows.fill(&key.to_be_bytes(), Some(&value), 1, || true));
+    }
+
+    #[test]
+    fn rows_and_columns_share_one_budget() {
+        let rows = Arc::new(RowCache::new(BUDGET));
+        let columns = SegmentCache::borrowing_from(rows.clone());
+        fill_rows(&rows);
+        assert!(rows.bytes() > BUDGET * 9 / 10);
+
+        // Twice as many columns come as fit.
+        for number in 0..256_u32 {
+            columns.insert(SegmentName::new(SegmentOrigin::Table(1), &number.to_le_bytes()), Arc::new(()), 8 << 10);
+            assert!(rows.bytes() + columns.bytes() <= BUDGET, "{} and {}", rows.bytes(), columns.bytes());
+        }
+        fill_rows(&rows);
+        assert!(rows.bytes() + columns.bytes() <= BUDGET);
+        assert!(rows.bytes() > BUDGET / 5 && columns.bytes() > BUDGET * 2 / 3);
+
+        // The loan returns when the table is gone.
+        columns.evict(|origin| origin == SegmentOrigin::Table(1));
+        fill_rows(&rows);
+        assert!(columns.bytes() == 0 && rows.bytes() > BUDGET * 9 / 10);
     }
 }

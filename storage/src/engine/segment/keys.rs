@@ -30,7 +30,8 @@ impl SegmentKeys {
 
     /// The same keys, of which there is at least one, in less memory.
     pub(super) fn without_common_prefix(self) -> SegmentKeys {
-        let (first, last) = (self.suffix(0), self.suffix(self.count() - 1));
+        let first = self.suffix(0);
+        let last = self.suffix(self.count() - 1);
         let shared = first.iter().zip(last).take_while(|(one, other)| one == other).count();
         let mut short = SegmentKeys {
             prefix: first[..shared].to_vec(),
@@ -60,15 +61,32 @@ impl SegmentKeys {
         &self.suffixes[start as usize..self.ends[row] as usize]
     }
 
+    /// Replaces the content of `key` by the key of a row.
+    pub(super) fn copy_key(&self, row: usize, key: &mut Vec<u8>) {
+        key.clone_from(&self.prefix);
+        key.extend_from_slice(self.suffix(row));
+    }
+
     /// The number of keys below `key`.
     pub(super) fn count_below(&self, key: &[u8]) -> usize {
+        self.seek(0..self.count(), key, self.count())
+    }
+
+    /// The first of `rows` whose key is not below `key`, or else their end. The search begins with a step of `stride` rows,
+    /// which it doubles, so a near key costs few comparisons.
+    pub(super) fn seek(&self, rows: Range<usize>, key: &[u8], mut stride: usize) -> usize {
         let Some(suffix) = key.strip_prefix(&self.prefix[..]) else {
-            return if *key < *self.prefix { 0 } else { self.count() };
+            return if *key < *self.prefix { rows.start } else { rows.end };
         };
-        let (mut low, mut high) = (0, self.count());
+        let Range { start: mut low, end: mut high } = rows;
         while low < high {
-            let middle = low.midpoint(high);
-            if self.suffix(middle) < suffix { low = middle + 1 } else { high = middle }
+            let probe = (low + stride - 1).min(low.midpoint(high));
+            if self.suffix(probe) < suffix {
+                low = probe + 1;
+                stride *= 2;
+            } else {
+                high = probe;
+            }
         }
         low
     }

@@ -2,17 +2,22 @@
 //! database without a directory has no segments.
 //!
 //! The cursor lists the next plain rows, and names them by their keys and IDs: a version never changes, so equal names mean
-//! equal rows. A list ends after a key whose hash says so. Then a write changes one segment, and not all that follow.
+//! equal rows. A list ends after a key whose hash says so. Then a write changes one segment, and not all that follow. A list
+//! without a segment is lent in runs, as the blocks of a disk are.
 
 use super::{EntryVisitor, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row};
 use super::{MAX_RUN_BYTES, MAX_RUN_ROWS};
 use crate::Error;
 use crate::engine::{Pair, PairCursor, Pairs, Run, RunKinds};
+use crate::large_value::DATA_HEADER_BYTES;
 use std::iter::Peekable;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Fewer rows are not worth a segment.
 const MIN_LISTED_ROWS: usize = 4;
+/// The rows that stand for a block.
+const BLOCK_ROWS: usize = 32;
 /// One key in two to this power ends a list.
 const LIST_END_HASH_BITS: u32 = 10;
 
@@ -26,11 +31,23 @@ pub(in crate::engine) struct ListingCursor<'a> {
     listed: Arc<Vec<Pair>>,
     lent: usize,
     current: Option<Pair>,
+    /// The rows of the last run, and their positions in it.
+    block: Vec<u8>,
+    rows: Vec<Range<usize>>,
 }
 
 impl<'a> ListingCursor<'a> {
     pub(in crate::engine) fn new(pairs: Pairs<'a>, cache: &'a Arc<SegmentCache>, id_limit: u64) -> ListingCursor<'a> {
-        ListingCursor { pairs: pairs.peekable(), cache, id_limit, listed: Arc::default(), lent: 0, current: None }
+        ListingCursor {
+            pairs: pairs.peekable(),
+            cache,
+            id_limit,
+            listed: Arc::default(),
+            lent: 0,
+            current: None,
+            block: Vec::new(),
+            rows: Vec::new(),
+        }
     }
 
     /// Lists the next plain rows, and returns their name.
@@ -38,7 +55,9 @@ impl<'a> ListingCursor<'a> {
         let is_plain = |pair: &Result<Pair, Error>| {
             pair.as_ref().is_ok_and(|(_, value)| split_plain_row(value).is_some_and(|(id, _)| id < self.id_limit))
         };
-        let (mut listed, mut name, mut bytes) = (Vec::new(), Vec::new(), 0);
+        let mut listed = Vec::new();
+        let mut name = Vec::new();
+        let mut bytes = 0;
         while let Some(Ok((key, value))) = self.pairs.next_if(is_plain) {
             name.extend_from_slice(&(key.len() as u32).to_le_bytes());
             name.extend_from_slice(&key);
@@ -51,9 +70,24 @@ impl<'a> ListingCursor<'a> {
             }
         }
         if !listed.is_empty() {
-            (self.listed, self.lent) = (Arc::new(listed), 0);
+            self.listed = Arc::new(listed);
+            self.lent = 0;
         }
         name
+    }
+
+    /// Lends the next rows of the list, which has some left.
+    fn lend_block(&mut self) -> Run<'_> {
+        let end = self.listed.len().min(self.lent + BLOCK_ROWS);
+        self.block.clear();
+        self.rows.clear();
+        for (_, value) in &self.listed[self.lent..end] {
+            let start = self.block.len();
+            self.block.extend_from_slice(&value[DATA_HEADER_BYTES..]);
+            self.rows.push(start..self.block.len());
+        }
+        self.lent = end;
+        Run::Rows { block: &self.block, rows: &self.rows, last_key: &self.listed[end - 1].0 }
     }
 }
 
@@ -70,15 +104,19 @@ impl PairCursor for ListingCursor<'_> {
     }
 
     fn next_run(&mut self, kinds: RunKinds) -> Result<Option<Run<'_>>, Error> {
-        if kinds.segments && self.lent == self.listed.len() {
+        if (kinds.rows || kinds.segments) && self.lent == self.listed.len() {
             let name = self.list_rows();
-            if self.listed.len() - self.lent >= MIN_LISTED_ROWS
+            if kinds.segments
+                && self.listed.len() - self.lent >= MIN_LISTED_ROWS
                 && let name = SegmentName::new(SegmentOrigin::Versions, &name)
                 && let Some(segment) = self.cache.open(name, (&self.listed[0].0, 0), Box::new(self.listed.clone()))
             {
                 self.lent = self.listed.len();
                 return Ok(Some(Run::Segment(Arc::new(segment), 0..self.lent)));
             }
+        }
+        if kinds.rows && self.listed.len() - self.lent > 1 {
+            return Ok(Some(self.lend_block()));
         }
         Ok(self.next_pair()?.map(|(key, value)| Run::Pair(key, value)))
     }

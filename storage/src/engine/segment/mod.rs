@@ -18,7 +18,7 @@
 //! | `listed.rs` | the segments of a simulated disk |
 //!
 //! Invariant: a name stands for the same entries for as long as the cache lives.
-//! Invariant: a cursor lends a run only from the entry that it has reached by itself, so it shows no row that a scan would not.
+//! Invariant: a cursor enters a segment only at an entry that it has reached in the blocks, so it shows no row that a scan would not.
 
 mod cache;
 mod keys;
@@ -34,6 +34,7 @@ use crate::{Error, Span};
 use std::any::Any;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Bytes of keys and values after which a segment takes no further row. Only rows that compress very well get there.
 const MAX_SEGMENT_BYTES: usize = 4 << 20;
@@ -73,7 +74,9 @@ struct SegmentIndex {
 impl SegmentIndex {
     /// Reads the entries from `start` on; `None` if there is no plain row.
     fn build(entries: &dyn SegmentEntries, start: &[u8], serial: u64) -> Result<Option<SegmentIndex>, Error> {
-        let (mut keys, mut greatest_id, mut bytes) = (SegmentKeys::default(), 0, 0);
+        let mut keys = SegmentKeys::default();
+        let mut greatest_id = 0;
+        let mut bytes = 0;
         entries.visit(start, &mut |key, value| {
             match value.and_then(split_plain_row) {
                 Some((id, row)) => {
@@ -96,6 +99,7 @@ pub struct Segment {
     index: Arc<SegmentIndex>,
     cache: Arc<SegmentCache>,
     entries: Box<dyn SegmentEntries>,
+    is_refused: AtomicBool,
 }
 
 impl Segment {
@@ -119,13 +123,34 @@ impl Segment {
         self.index.keys.count_below(&span.start)..self.index.keys.count_below(&span.end)
     }
 
-    /// The run that begins with the row of `key` and stays below `bound`; `None` if the segment has no such row.
-    pub(super) fn run_from(&self, key: &[u8], bound: &[u8]) -> Option<Range<usize>> {
-        let rows = self.index.keys.uninterrupted_rows(key, bound)?;
+    /// The rows from that of `key` up to `end` or the next interruption; `None` if the segment has no such row.
+    pub(super) fn rows_from(&self, key: &[u8], end: &[u8]) -> Option<Range<usize>> {
+        self.index.keys.uninterrupted_rows(key, end)
+    }
+
+    /// The first of `rows` whose key is not below `key`, or else their end.
+    pub(super) fn seek(&self, rows: Range<usize>, key: &[u8]) -> usize {
+        self.index.keys.seek(rows, key, 1)
+    }
+
+    /// Replaces the content of `key` by the key of a row.
+    pub(super) fn copy_key(&self, row: usize, key: &mut Vec<u8>) {
+        self.index.keys.copy_key(row, key);
+    }
+
+    /// The length of the first run of so many consecutive rows.
+    pub(super) fn run_length(&self, rows: usize) -> usize {
+        if rows <= MAX_RUN_ROWS && rows * self.pair_bytes() <= MAX_RUN_BYTES {
+            return rows;
+        }
         let max_rows = (MAX_RUN_BYTES / self.pair_bytes()).clamp(1, MAX_RUN_ROWS);
         // Equal shares leave no short run at the end.
-        let share = rows.len().div_ceil(rows.len().div_ceil(max_rows));
-        Some(rows.start..rows.start + share)
+        rows.div_ceil(rows.div_ceil(max_rows))
+    }
+
+    /// Whether the cache has refused a column that this scan needs. Its further rows then cost less from their blocks.
+    pub(super) fn is_refused(&self) -> bool {
+        self.is_refused.load(Ordering::Relaxed)
     }
 
     /// Reads `rows`, which is not empty, from their blocks, and visits the key and the row of each.
@@ -151,7 +176,9 @@ impl Segment {
 
     /// Records that a column of about so many bytes was missed, and returns whether it is worth decoding for the cache.
     pub fn admits_column(&self, name: &[u8], bytes: usize) -> bool {
-        self.cache.admits(&self.name.of_column(self.index.serial, name), bytes)
+        let is_admitted = self.cache.admits(&self.name.of_column(self.index.serial, name), bytes);
+        self.is_refused.fetch_or(!is_admitted, Ordering::Relaxed);
+        is_admitted
     }
 
     /// Caches a column of so many bytes. Its content must follow from its name and the segment's rows alone.

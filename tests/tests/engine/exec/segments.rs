@@ -4,7 +4,7 @@
 use quorate_exec::SqlPushdownEvaluator;
 use quorate_net::codec;
 use quorate_planner::plan::fragment::{FragmentOp, type_code};
-use quorate_storage::engine::{EngineSettings, LsmEngine, MemoryEngine, Run};
+use quorate_storage::engine::{EngineSettings, LsmEngine, MemoryEngine, Run, RunKinds};
 use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::sorted::BlockBuilder;
 use quorate_storage::{Engine, Keyspace, Op, Span, keys};
@@ -92,14 +92,16 @@ impl<'e> Model<'e> {
     }
 
     fn numbers(&mut self) -> std::ops::Range<i32> {
-        let (one, other) = (self.random.random_range(0..=ROWS), self.random.random_range(0..=ROWS));
+        let one = self.random.random_range(0..=ROWS);
+        let other = self.random.random_range(0..=ROWS);
         if self.random.random() { 0..ROWS } else { one.min(other)..one.max(other) }
     }
 
     /// Writes or deletes a few scattered rows, or all of a stretch.
     fn draw_writes(&mut self, table: u32) -> Vec<Write> {
-        let (step, most) = [(1, 60), (1, 300), (7, 20), (100, 9), (400, 9)][self.random.random_range(0..5)];
-        let (deletes, has_last) = (self.random.random_ratio(1, 4), self.random.random_ratio(3, 4));
+        let (step, most) = [(1, 60), (1, 300), (2, 60), (7, 20), (100, 9), (400, 9)][self.random.random_range(0..6)];
+        let deletes = self.random.random_ratio(1, 4);
+        let has_last = self.random.random_ratio(3, 4);
         let numbers = (self.random.random_range(0..ROWS)..ROWS).step_by(step).take(most);
         numbers.map(|number| (key(table, number), (!deletes).then(|| self.row(table, has_last)))).collect()
     }
@@ -107,7 +109,9 @@ impl<'e> Model<'e> {
     /// Writes versions at the next ID, as one block or key by key. Returns the batch that takes them back.
     fn write_versions(&mut self, writes: &[Write]) -> Vec<Op> {
         self.now += 1;
-        let (mut block, mut ops, mut undo) = (BlockBuilder::default(), Vec::new(), Vec::new());
+        let mut block = BlockBuilder::default();
+        let mut ops = Vec::new();
+        let mut undo = Vec::new();
         let is_block = self.random.random();
         for (key, row) in writes {
             let newest = encode_newest(TxnId(self.now), row.as_deref());
@@ -119,7 +123,8 @@ impl<'e> Model<'e> {
                 undo.push(Op::Delete { keyspace: Keyspace::Data, key: key.clone() });
                 continue;
             };
-            let (old, history) = (encode_newest(TxnId(*id), old.as_deref()), history_key(key, *id));
+            let old = encode_newest(TxnId(*id), old.as_deref());
+            let history = history_key(key, *id);
             ops.push(Op::Put { keyspace: Keyspace::History, key: history.clone(), value: old[8..].to_vec() });
             undo.push(Op::Delete { keyspace: Keyspace::History, key: history });
             undo.push(Op::Put { keyspace: Keyspace::Data, key: key.clone(), value: old });
@@ -180,8 +185,8 @@ impl<'e> Model<'e> {
         let batch_rows: usize = [50, 1_024][self.random.random_range(0..2)];
         // The fields after the source: defaults, constants, rows of a batch, key filters, conditions, and the slots to send.
         let rest = |conditions: Vec<Vec<FragmentOp>>, sent: Vec<bool>| {
-            let (defaults, constants) =
-                (encode_values(vec![Value::Null, Value::Null, default]), encode_values(Vec::new()));
+            let defaults = encode_values(vec![Value::Null, Value::Null, default]);
+            let constants = encode_values(Vec::new());
             (defaults, constants, batch_rows, Vec::<u8>::new(), conditions, (0_u32, sent))
         };
         if self.random.random_ratio(1, 8) {
@@ -196,7 +201,8 @@ impl<'e> Model<'e> {
 
     /// Scans a span three times: cold, while segments are made, and from them.
     fn compare(&mut self, table: u32, unresolved: Option<&UnresolvedAttempts>) {
-        let (numbers, program) = (self.numbers(), self.draw_program(table));
+        let numbers = self.numbers();
+        let program = self.draw_program(table);
         let span = Span::new(key(table, numbers.start), key(table, numbers.end));
         let at = self.now.saturating_sub([0, 0, 0, 1, 5][self.random.random_range(0..5)]).max(self.floor);
         let mut expected = SqlPushdownEvaluator.begin(&program).unwrap();
@@ -210,7 +216,8 @@ impl<'e> Model<'e> {
             let mut reduction = SqlPushdownEvaluator.begin(&program).unwrap();
             let mut walk = VersionIter::new(self.engine, unresolved, span.clone(), TxnId(at));
             while walk.resume_key().is_some() {
-                let kinds = reduction.run_kinds();
+                // A step that takes only pairs makes the lanes leave their segments.
+                let kinds = if self.random.random_ratio(1, 10) { RunKinds::default() } else { reduction.run_kinds() };
                 let stepped = walk.step_in_runs(kinds, |run| {
                     let kind =
                         usize::from(!matches!(run, Run::Pair(..))) + usize::from(matches!(run, Run::Segment(..)));
@@ -264,7 +271,8 @@ fn play_on_disk(seed: u64) -> [usize; 3] {
 }
 
 fn play_in_memory(seed: u64) -> [usize; 3] {
-    let (engine, cache_bytes) = (MemoryEngine::new(), [8 << 20, 128 << 10][seed as usize % 2]);
+    let engine = MemoryEngine::new();
+    let cache_bytes = [8 << 20, 128 << 10][seed as usize % 2];
     engine.enable_cache(cache_bytes);
     play(&engine, seed)
 }
@@ -277,8 +285,8 @@ fn runs_and_cached_columns_have_the_rows_of_a_map() {
 
 #[test]
 fn cached_columns_in_memory_have_the_rows_of_a_map() {
-    let [pairs, _, cached] = play_in_memory(0);
-    assert!(pairs > 1_000 && cached > 1_000, "{pairs} and {cached}");
+    let lent = play_in_memory(0);
+    assert!(lent.iter().all(|rows| *rows > 1_000), "{lent:?}");
 }
 
 #[test]

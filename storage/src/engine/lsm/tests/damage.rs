@@ -1,7 +1,7 @@
 //! Corrupt tables: how they are found, and how the engine works around them until they are discarded.
 
 use crate::engine::lsm::LsmEngine;
-use crate::engine::{Engine, EngineSettings, Op};
+use crate::engine::{Engine, EngineSettings, Op, RunKinds};
 use crate::{Error, Keyspace, Span};
 use std::path::{Path, PathBuf};
 
@@ -118,6 +118,45 @@ fn compactions_find_damage_and_work_around_it() {
         assert_eq!(damaged(&engine), [table.id]);
         assert_eq!([1, 2, 20, 150].map(|key| round_of(&engine, key).unwrap()), [Some(1), None, None, Some(39)]);
     }
+}
+
+/// The rows that a long scan lends in runs, and how it ends.
+fn count_in_runs(engine: &LsmEngine, span: &Span) -> (usize, Result<(), Error>) {
+    let mut cursor = engine.cursor(span, u64::MAX);
+    let mut rows = 0;
+    loop {
+        match cursor.next_run(RunKinds { rows: true, segments: true }) {
+            Ok(Some(run)) => rows += run.count(),
+            end => return (rows, end.map(drop)),
+        }
+    }
+}
+
+#[test]
+fn damage_within_a_segment_fails_only_the_scans_that_reach_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = open(&dir.path().join("state"));
+    let mut random = 1;
+    let put = |key: u32| {
+        // An ID, the mark of a value, and a row.
+        let value = [&7_u64.to_be_bytes()[..], &[1, 1], &super::dying::next(&mut random).to_le_bytes()].concat();
+        Op::Put { keyspace: Keyspace::Data, key: key.to_be_bytes().into(), value }
+    };
+    engine.write((0..ROWS).map(put).collect()).unwrap();
+    engine.persist().unwrap();
+    flip(&engine.layers().tables.all().next().unwrap().table.path());
+
+    // The first scan reads two blocks at most. The second tries to make a segment, and so finds the damage.
+    for damaged_tables in [0, 1, 1] {
+        assert!(matches!(count_in_runs(&engine, &span(0, 100)), (100, Ok(()))));
+        assert_eq!(damaged(&engine).len(), damaged_tables);
+    }
+    for _ in 0..3 {
+        let (rows, end) = count_in_runs(&engine, &span(0, ROWS));
+        assert!((100..ROWS as usize).contains(&rows) && matches!(end, Err(Error::DamagedTable(_))), "{rows}: {end:?}");
+    }
+    let mut pairs = engine.scan_live(&span(0, ROWS), false, 0);
+    assert!(pairs.any(|pair| pair.is_err()) && pairs.next().is_none());
 }
 
 #[test]
