@@ -10,7 +10,7 @@ use super::wire::SlotSource;
 use crate::column::{CachedColumn, ColumnSource, ColumnVector, KeyValueBatch, StoredColumn, all_rows, type_of};
 use crate::keys::KeyPart;
 use quorate_net::codec;
-use quorate_planner::plan::fragment::is_pushdown_type;
+use quorate_planner::plan::fragment::is_cached_type;
 use quorate_storage::engine::Segment;
 use quorate_storage::{Span, invariant};
 use quorate_types::row::TableKeyPrefix;
@@ -44,7 +44,7 @@ struct ScannedColumn {
     /// All that determines how it is decoded, as its name in the cache; `None` if it is not worth caching.
     name: Option<Vec<u8>>,
     /// About the most bytes that a value takes in the cache.
-    max_value_bytes: usize,
+    typical_value_bytes: usize,
     default: Value,
     /// The column's values in all rows of the batch, kept so that several conditions unpack it once.
     unpacked: OnceCell<ColumnVector>,
@@ -74,14 +74,13 @@ impl ScanBatch {
             return None;
         }
         let mut columns = Vec::new();
-        // Documents and byte strings are large, and kernels read them in place.
         let mut add_column = |slot, ty: &Type, name: &[u8], default: &Value| {
-            let is_cached = is_pushdown_type(ty) && *ty != Type::Bytea && name.len() <= MAX_COLUMN_NAME_BYTES;
+            let is_cached = is_cached_type(ty) && name.len() <= MAX_COLUMN_NAME_BYTES;
             let name = is_cached.then(|| name.to_vec());
             columns.push(ScannedColumn {
                 slot,
                 name,
-                max_value_bytes: max_value_bytes(ty),
+                typical_value_bytes: typical_value_bytes(ty),
                 default: default.clone(),
                 unpacked: OnceCell::new(),
             });
@@ -89,16 +88,19 @@ impl ScanBatch {
         let pairs = match source {
             SlotSource::Row(stored) => {
                 let read = stored.into_iter().filter(|(_, slot, _)| slots.contains(slot)).map(|(id, slot, code)| {
-                    let (ty, default) = (type_of(code)?, defaults.get(slot).cloned().unwrap_or_default());
+                    let ty = type_of(code)?;
+                    let default = defaults.get(slot).cloned().unwrap_or_default();
                     add_column(slot, &ty, &codec::encode(&(b'r', id, code)), &default);
                     Some(StoredColumn { id, slot, ty, default })
                 });
                 KeyValueBatch::of_rows(read.collect::<Option<_>>()?)
             }
             SlotSource::Entry(in_key, stored) => {
-                let (mut parts, mut name) = (Vec::new(), codec::encode(&(b'e', in_key)));
+                let mut parts = Vec::new();
+                let mut name = codec::encode(&(b'e', in_key));
                 for (code, descending, slot) in stored {
-                    let (ty, slot) = (type_of(code)?, slot.filter(|slot| slots.contains(slot)));
+                    let ty = type_of(code)?;
+                    let slot = slot.filter(|slot| slots.contains(slot));
                     // A part is found by decoding all those before it.
                     name.extend(codec::encode(&(code, descending)));
                     slot.inspect(|slot| add_column(*slot, &ty, &name, &Value::Null));
@@ -178,7 +180,8 @@ impl ScanBatch {
         self.pairs.clear();
         self.stretches.clear();
         self.columns.iter_mut().for_each(|column| drop(column.unpacked.take()));
-        (self.cached_rows, self.placed_pairs) = (0, 0);
+        self.cached_rows = 0;
+        self.placed_pairs = 0;
     }
 
     /// Makes a stretch of the pairs since the last one.
@@ -197,11 +200,12 @@ impl ScanBatch {
         let mut decoded = DecodedSegment { segment: segment.clone(), rows: rows.clone(), columns: Vec::new() };
 
         // Look for all columns first, so that the cache learns of each miss.
-        let (mut found, mut are_admitted) = (Vec::with_capacity(self.columns.len()), true);
+        let mut found = Vec::with_capacity(self.columns.len());
+        let mut are_admitted = true;
         for column in &self.columns {
             let name = [&(rows.start as u32).to_le_bytes(), column.name.as_deref()?].concat();
             let cached = segment.column::<CachedColumn>(&name);
-            let bytes = rows.len() * column.max_value_bytes.min(segment.pair_bytes());
+            let bytes = rows.len() * column.typical_value_bytes.min(segment.pair_bytes());
             are_admitted &= cached.is_some() || segment.admits_column(&name, bytes);
             found.push((column.slot, name, cached));
         }
@@ -232,11 +236,14 @@ impl ScanBatch {
     fn gather(&self, place: usize, mut rows: &[u32]) -> Option<ColumnVector> {
         // The pairs are the last source.
         let mut selections = vec![Vec::new(); self.segments.len() + 1];
-        let (mut order, mut start) = (Vec::with_capacity(self.stretches.len()), 0);
+        let mut order = Vec::with_capacity(self.stretches.len());
+        let mut start = 0;
         for stretch in &self.stretches {
-            let (source, end) = (stretch.segment.unwrap_or(self.segments.len()), start + stretch.rows.len() as u32);
+            let source = stretch.segment.unwrap_or(self.segments.len());
+            let end = start + stretch.rows.len() as u32;
             let within = rows.split_off(..rows.partition_point(|row| *row < end))?;
-            let (selection, first) = (&mut selections[source], stretch.rows.start as u32);
+            let selection = &mut selections[source];
+            let first = stretch.rows.start as u32;
             order.extend((!within.is_empty()).then(|| (source, selection.len()..selection.len() + within.len())));
             selection.extend(within.iter().map(|row| row - start + first));
             start = end;
@@ -252,7 +259,8 @@ impl ScanBatch {
         {
             return Some(sources.swap_remove(*first));
         }
-        let (mut column, numbers) = (ColumnVector::default(), all_rows(self.count()));
+        let mut column = ColumnVector::default();
+        let numbers = all_rows(self.count());
         order.into_iter().for_each(|(source, rows)| column.extend_from(&sources[source], &numbers[rows]));
         Some(column)
     }
@@ -263,7 +271,7 @@ impl ScanBatch {
 }
 
 /// An estimate, from which the cache judges whether a column would fit.
-fn max_value_bytes(ty: &Type) -> usize {
+fn typical_value_bytes(ty: &Type) -> usize {
     /// The bytes of a string's offset and padding.
     const STRING_OVERHEAD_BYTES: usize = 10;
     match ty {

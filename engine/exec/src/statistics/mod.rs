@@ -37,6 +37,9 @@ use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
+/// The share of a table's rows that may have been updated or deleted before its scans are priced as if no columns were cached.
+/// New versions lie in the memtable or in young files, and cut the cached rows into short runs.
+const MAX_REWRITTEN_SHARE_OF_CACHED_TABLE: f64 = 0.1;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
 const MAX_SAMPLE_BYTES: u64 = 16 << 20;
 
@@ -47,6 +50,8 @@ pub struct StatisticsCache {
     version: AtomicU64,
     /// Whether a plan has used statistics since the stored headers were last polled.
     is_used: AtomicBool,
+    /// Whether the node's engine caches decoded columns.
+    has_column_cache: AtomicBool,
     work: Notify,
     /// The node's limit for the bytes of a sample, if it has one.
     sample_limit: OnceLock<u64>,
@@ -170,9 +175,24 @@ impl StatisticsSource for StatisticsCache {
         }
         self.version.load(Ordering::Acquire)
     }
+
+    fn expects_cached_columns(&self, table: &Table) -> bool {
+        let state = self.state.lock();
+        let Some(entry) = state.tables.get(&table.id) else { return false };
+        let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
+        // An insert cancels out, and a deletion counts twice.
+        let RowChangeCounts { primary, changed, growth } = entry.written;
+        let rewritten = if primary == table.primary.id { changed as f64 - growth as f64 } else { 0.0 };
+        self.has_column_cache.load(Ordering::Relaxed) && rewritten < MAX_REWRITTEN_SHARE_OF_CACHED_TABLE * rows
+    }
 }
 
 impl StatisticsCache {
+    /// Lets plans count on the cache of decoded columns, which only a node with a directory has.
+    pub fn assume_column_cache(&self) {
+        self.has_column_cache.store(true, Ordering::Relaxed);
+    }
+
     /// Keeps the samples of tables below so many bytes. Only the first call has an effect.
     pub fn limit_samples(&self, bytes: u64) {
         self.sample_limit.get_or_init(|| bytes);

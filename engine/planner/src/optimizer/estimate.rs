@@ -30,6 +30,8 @@ pub(super) const DEFAULT_EXPR_DISTINCT_VALUES: f64 = 200.0;
 pub(super) struct TableProfile {
     pub rows: f64,
     pub statistics: Option<Arc<TableStatistics>>,
+    /// The table is long, and repeated scans are likely to find its columns in the cache.
+    pub has_cached_columns: bool,
 }
 
 impl TableProfile {
@@ -127,7 +129,10 @@ impl Estimator {
                 None if self.is_informed => known.growth.max(UNANALYZED_TABLE_ROWS),
                 None => cost::DEFAULT_TABLE_ROWS,
             };
-            (table.clone(), known.epoch, TableProfile { rows, statistics })
+            let has_cached_columns = statistics.is_some()
+                && rows > cost::ROWS_BEFORE_COLUMNS
+                && self.knowledge.source.as_ref().is_some_and(|source| source.expects_cached_columns(table));
+            (table.clone(), known.epoch, TableProfile { rows, statistics, has_cached_columns })
         });
         profile.clone()
     }

@@ -63,19 +63,15 @@ pub fn key_filter_cost_factor(share: f64) -> f64 {
 
 /// The rows of a span that cost their full price. They pay for the first page and for starting the program, and a table
 /// of no more rows often lies in the memtable, where no columns are cached.
-const ROWS_BEFORE_COLUMNS: f64 = SMALL_TABLE_ROWS;
-/// The relative cost of a row, and of a condition, in a long scan. A row of cached columns costs less than this, and one
-/// from a file more; but then a key costs more too, since it reads a block.
+pub(crate) const ROWS_BEFORE_COLUMNS: f64 = SMALL_TABLE_ROWS;
+/// The relative cost of a row and its conditions in a scan of cached columns. An undisturbed table costs a twentieth, and one with
+/// every tenth row updated about this much.
 const COLUMN_COST_FACTOR: f64 = 0.2;
 
-/// The rows of some spans that a scan reads in columns.
-pub fn rows_in_columns(rows: f64, spans: f64) -> f64 {
-    (rows - spans * ROWS_BEFORE_COLUMNS).max(0.0)
-}
-
-/// The cost of such a row with its conditions, from the price of a single `row`.
-pub fn column_row_cost(row: f64, conditions: f64) -> f64 {
-    COLUMN_COST_FACTOR * (row + conditions * CONDITION_COST)
+/// The rows that cost as much from blocks as `rows` in so many `spans` do from cached columns.
+pub(crate) fn discount_cached_rows(rows: f64, spans: f64) -> f64 {
+    let full_price = rows.min(spans * ROWS_BEFORE_COLUMNS);
+    full_price + COLUMN_COST_FACTOR * (rows - full_price)
 }
 
 /// The prices of reading one table.

@@ -269,6 +269,11 @@ pub fn is_pushdown_type(ty: &Type) -> bool {
     }
 }
 
+/// Whether columns of this type are cached. Documents and byte strings are large, and kernels read them in place.
+pub fn is_cached_type(ty: &Type) -> bool {
+    is_pushdown_type(ty) && *ty.stored() != Type::Bytea
+}
+
 fn is_constant(expr: &Expr) -> bool {
     expr.is_same_for_all_rows() && !expr.any(&mut |part| matches!(part, Expr::Routine { .. }))
 }

@@ -52,6 +52,11 @@ pub trait StatisticsSource: Send + Sync {
 
     /// Changes whenever the epoch of any table does.
     fn version(&self) -> u64;
+
+    /// Whether repeated scans of a table are likely to find its columns in the cache.
+    fn expects_cached_columns(&self, _table: &Table) -> bool {
+        false
+    }
 }
 
 /// Evaluates built-in expressions for estimates, with the parameters of one execution if they are known. Errors are dropped.

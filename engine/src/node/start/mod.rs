@@ -233,6 +233,9 @@ pub(super) async fn start_as_release(
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     node.limit_running(processors * quorate_txn::admission::SLOTS_PER_PROCESSOR);
     budget.apply_to(&node.gateway);
+    if !is_in_memory {
+        node.gateway.statistics.assume_column_cache();
+    }
     let scratch = node.gateway.client.scratch().cloned();
     let quota = if scratch.is_some() { super::options::DEFAULT_SPILL_LIMIT_BYTES } else { budget.queries };
     node.gateway.memory.set_spill_area(quorate_storage::spill::SpillArea::new(scratch, quota));

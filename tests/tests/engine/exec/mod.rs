@@ -8,5 +8,6 @@ mod operators;
 mod password;
 mod publish;
 mod pushdown;
+mod scan_prices;
 mod segments;
 mod settings;

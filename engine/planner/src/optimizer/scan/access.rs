@@ -13,6 +13,7 @@ use crate::catalog::{Index, IndexId, Table};
 use crate::optimizer::build::ScanSaving;
 use crate::optimizer::estimate::{Estimator, TableProfile};
 use crate::plan::choices::{OptimizerRule, RuleSet};
+use crate::plan::fragment::{FragmentCompiler, is_cached_type};
 use crate::plan::logical::{Col, ColId, columns_of};
 use crate::plan::{CompareOp, Expr, IndexSpan, SpanBound, cost};
 use quorate_types::{Type, Value, meter};
@@ -316,6 +317,16 @@ impl ConstrainedSpans {
     }
 }
 
+/// Whether a long scan would take the `needed` columns from the cache, and test its `filters` on them.
+fn reads_cached_columns(wish: &ScanRequirements<'_>, needed: &BTreeSet<ColId>, filters: &[&Expr]) -> bool {
+    // The spans of a look-up join are read row by row, and a transaction that may write should not read more rows than it must.
+    wish.profile.has_cached_columns
+        && !wish.equal_only
+        && !wish.keeps_keys
+        && wish.columns.iter().all(|col| !needed.contains(&col.id) || is_cached_type(&col.ty))
+        && filters.iter().all(|filter| FragmentCompiler::with_extended_ops().compile_expr(filter).is_some())
+}
+
 fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, parts: ConstrainedSpans) -> AccessPath {
     let places = usable.places.as_slice();
     let ConstrainedSpans { spans, used, prefix: _, equal, fixed, rows, seeks } = parts;
@@ -338,13 +349,11 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     let span_count = seeks;
     let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
     let first = if wish.saving == ScanSaving::SkipScan && filters > 0.0 { None } else { wish.first };
-    // Only a long ascending scan that is read to its end runs in columns.
-    let may_use_columns =
-        is_measured && !fetch && !provided.reverse && first.is_none() && !wish.equal_only && !wish.keeps_keys;
-    let in_columns = if may_use_columns { cost::rows_in_columns(rows, span_count) } else { 0.0 };
-    let whole = seeks
-        + (rows - in_columns) * (each + filters * cost::CONDITION_COST)
-        + in_columns * cost::column_row_cost(each, filters);
+    // Columns serve only an ascending scan that is read to its end.
+    let reads_all = !fetch && !provided.reverse && first.is_none();
+    let is_cached = reads_all && reads_cached_columns(wish, &needed, &unused);
+    let priced_rows = if is_cached { cost::discount_cached_rows(rows, span_count) } else { rows };
+    let whole = seeks + priced_rows * (each + filters * cost::CONDITION_COST);
     // With a prefix of the order, the scan ends after the ties of the last wanted row.
     let is_prefix = (1..wish.order.len()).contains(&common_prefix_length(&provided.order, wish.order));
     let takes_prefix = wish.saving == ScanSaving::OrderPrefix && !wish.rules_off.has(OptimizerRule::IncrementalSort);
