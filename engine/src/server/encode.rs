@@ -96,7 +96,8 @@ impl MessageWriter {
         first: usize,
         layout: &RowLayout<'_>,
     ) -> Result<usize> {
-        let (mut reader, mut next) = (rows.reader_before(first), first);
+        let mut reader = rows.reader_before(first);
+        let mut next = first;
         while !self.is_full() && reader.advance()? {
             let at = self.begin_message(DATA_ROW_TAG);
             self.put_u16(layout.columns.len());
@@ -209,8 +210,10 @@ impl MessageWriter {
 /// Appends the text of `coefficient` with `scale` digits after the point, preceded by its length. Most cells of a long result
 /// are such numbers, and the general way through a `String` costs several times as much.
 fn put_number(coefficient: i64, scale: u16, out: &mut Vec<u8>) {
-    let (mut text, mut rest) = ([0; MAX_NUMBER_BYTES], coefficient.unsigned_abs());
-    let (mut start, mut digits) = (text.len(), 0);
+    let mut text = [0; MAX_NUMBER_BYTES];
+    let mut rest = coefficient.unsigned_abs();
+    let mut start = text.len();
+    let mut digits = 0;
     while rest > 0 || digits <= scale {
         if digits == scale && scale > 0 {
             start -= 1;
@@ -218,7 +221,8 @@ fn put_number(coefficient: i64, scale: u16, out: &mut Vec<u8>) {
         }
         start -= 1;
         text[start] = b'0' + (rest % 10) as u8;
-        (rest, digits) = (rest / 10, digits + 1);
+        rest /= 10;
+        digits += 1;
     }
     if coefficient < 0 {
         start -= 1;

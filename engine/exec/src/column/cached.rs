@@ -142,7 +142,8 @@ fn row_numbers(rows: Range<usize>) -> Vec<u32> {
 
 /// `None` if the words are too far apart.
 fn pack(WordColumn { kind, words, nulls }: &WordColumn) -> Option<CachedValues> {
-    let (least, greatest) = (*words.iter().min()?, *words.iter().max()?);
+    let least = *words.iter().min()?;
+    let greatest = *words.iter().max()?;
     let distances = words.iter().map(|word| word.abs_diff(least));
     let distances = match greatest.abs_diff(least) {
         0..0x100 => Distances::U8(distances.map(|distance| distance as u8).collect()),

@@ -85,7 +85,8 @@ impl KeyFilter {
             return Some(rows);
         }
         // Most rows fail, so the others are tested for NULL afterwards. Every place is written, so that nothing branches.
-        let (mut places, mut passed) = (vec![0; rows.len()], 0);
+        let mut places = vec![0; rows.len()];
+        let mut passed = 0;
         for (place, word) in (0_u32..).zip(&values.words) {
             places[passed] = place;
             passed += usize::from(self.may_contain(*word));

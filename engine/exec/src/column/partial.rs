@@ -102,7 +102,8 @@ impl PartialAggregates {
             && let Some(scale) = words.kind.scale()
             && *self.scale.get_or_insert(scale) == scale
         {
-            let (totals, counts) = (&mut self.totals[..], &mut self.counts[..]);
+            let totals = &mut self.totals[..];
+            let counts = &mut self.counts[..];
             for (row, (group, word)) in groups.iter().zip(&words.words).enumerate() {
                 if !words.nulls.contains(row) {
                     totals[*group as usize] += i128::from(*word);
@@ -159,7 +160,10 @@ impl PartialAggregates {
 
     /// The sums of `groups` as numerics, if each has one, and all are words of one scale.
     pub fn sums_as_words(&self, groups: Range<usize>) -> Option<WordColumn> {
-        let scale = self.scale.filter(|_| self.others.is_empty() && !self.counts[groups.clone()].contains(&0))?;
+        if !self.others.is_empty() || self.counts[groups.clone()].contains(&0) {
+            return None;
+        }
+        let scale = self.scale?;
         let totals = &self.totals[groups];
         let fit = totals.iter().all(|total| i64::try_from(*total).is_ok());
         fit.then(|| WordColumn::new(WordKind::Decimal(scale), totals.iter().map(|total| *total as i64).collect()))

@@ -84,7 +84,8 @@ impl<'g> RowGroups<'g> {
 fn sum_of_small_words(words: &[i64]) -> Option<i64> {
     // A power of two, so that one OR shows whether all words are in `-bound..bound`.
     let bound = (1_i64 << 62) >> words.len().next_power_of_two().ilog2() >> 1;
-    let (mut sum, mut bits) = (0_i64, 0);
+    let mut sum = 0_i64;
+    let mut bits = 0;
     for word in words {
         sum = sum.wrapping_add(*word);
         bits |= word.wrapping_add(bound);

@@ -124,7 +124,8 @@ impl ColumnSorter {
             let (least, greatest) = key.words.iter().fold((i64::MAX, i64::MIN), range);
             // NULL gets the code before or after those of the values.
             let last_code = greatest.abs_diff(least).checked_add(u64::from(!key.nulls.is_empty()))?;
-            let (shift, bits) = (used_bits, u64::BITS - last_code.leading_zeros());
+            let shift = used_bits;
+            let bits = u64::BITS - last_code.leading_zeros();
             used_bits += bits;
             if used_bits >= u64::BITS || key.kind == WordKind::Float8 {
                 return None;
@@ -199,7 +200,8 @@ async fn sort_and_yield<E: Copy>(mut entries: Vec<E>, compare: impl Fn(&E, &E) -
             merged.extend_from_slice(left);
             merged.extend_from_slice(right);
         }
-        (entries, run) = (merged, 2 * run);
+        entries = merged;
+        run *= 2;
     }
     Ok(entries)
 }
@@ -211,7 +213,8 @@ fn merge_first_entries<'e, E: Copy>(
     merged: &mut Vec<E>,
     compare: impl Fn(&E, &E) -> Ordering,
 ) -> (&'e [E], &'e [E]) {
-    let (mut from_left, mut from_right) = (0, 0);
+    let mut from_left = 0;
+    let mut from_right = 0;
     while from_left + from_right < MERGE_ROWS_PER_YIELD
         && let (Some(one), Some(other)) = (left.get(from_left), right.get(from_right))
     {

@@ -113,7 +113,8 @@ impl KeyValueBatch {
     /// Reads `rows` of a segment into a batch with the same columns; `None` if the engine cannot be read.
     pub fn load_segment(&self, segment: &Segment, rows: Range<usize>) -> Option<LoadedSegment> {
         let load = |is_careful: bool| {
-            let (mut pairs, mut places) = (self.without_rows_and_defaults(), Vec::with_capacity(rows.len()));
+            let mut pairs = self.without_rows_and_defaults();
+            let mut places = Vec::with_capacity(rows.len());
             let visited = segment.visit_rows(rows.clone(), &mut |key, row| {
                 let place = pairs.count() as u32;
                 let is_taken = (!is_careful || pairs.can_locate(row)) && pairs.push(key, row).is_some();
@@ -146,12 +147,13 @@ impl KeyValueBatch {
 impl LoadedSegment {
     /// The column of a slot; `None` if the batch has no such slot.
     pub fn decode_for_cache(&self, slot: usize) -> Option<CachedColumn> {
-        let (all, mut absent, mut undecodable) =
-            (all_rows(self.pairs.count()), NullMask::default(), NullMask::default());
+        let all = all_rows(self.pairs.count());
+        let mut absent = NullMask::default();
+        let mut undecodable = NullMask::default();
         // All rows at once, or else one by one.
-        let values = match self.pairs.column(slot, &all).filter(|_| all.len() == self.places.len()) {
-            Some(values) => values,
-            None => {
+        let values = match self.pairs.column(slot, &all) {
+            Some(values) if all.len() == self.places.len() => values,
+            _ => {
                 let value = |(row, place): (usize, &u32)| {
                     let decoded = (*place != NO_ROW).then(|| self.pairs.column(slot, &[*place])).flatten();
                     decoded.map(|decoded| decoded.value(0).into_owned()).unwrap_or_else(|| {

@@ -199,7 +199,8 @@ impl TextColumn {
         }
         let start = self.text.len();
         if let Some(range) = gather::as_range(rows) {
-            let (first, last) = (other.bounds[range.start], other.bounds[range.end]);
+            let first = other.bounds[range.start];
+            let last = other.bounds[range.end];
             self.text.push_str(&other.text[first..last]);
             return self
                 .bounds

@@ -157,7 +157,7 @@ impl NullMask {
 }
 
 /// Values of one kind. The word of a NULL means nothing.
-#[derive(Clone, Debug, Encode, Decode)]
+#[derive(Clone, Debug)]
 pub struct WordColumn {
     pub kind: WordKind,
     pub words: Vec<i64>,

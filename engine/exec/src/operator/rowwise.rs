@@ -168,9 +168,11 @@ impl LimitOperator {
         };
         while *left > 0 {
             // Batches that are skipped whole need not become rows.
-            let batch = match self.input.as_columns().filter(|_| offset.is_some() && ties.is_empty()) {
-                Some(columns) => box_in_place(|| columns.next_rows_after(skip, context)).await?,
-                None => self.input.next(context).await?,
+            let batch = match self.input.as_columns() {
+                Some(columns) if offset.is_some() && ties.is_empty() => {
+                    box_in_place(|| columns.next_rows_after(skip, context)).await?
+                }
+                _ => self.input.next(context).await?,
             };
             let Some(mut batch) = batch else { return Ok(None) };
             let skipped = (*skip).min(batch.len() as u64);

@@ -225,7 +225,8 @@ fn sort_run<T>(run: &mut [(Vec<Value>, T)], keys: &[SortKey]) {
 
 /// For each value, its position and a word that never orders against it. `None` unless all are strings, or words of one kind.
 fn abbreviate_all(key: &SortKey, values: &mut dyn ExactSizeIterator<Item = &Value>) -> Option<Vec<(i64, usize)>> {
-    let (mut order, mut first_kind) = (Vec::with_capacity(values.len()), None);
+    let mut order = Vec::with_capacity(values.len());
+    let mut first_kind = None;
     for (position, value) in values.enumerate() {
         if value.is_null() {
             order.push((if key.nulls_first { i64::MIN } else { i64::MAX }, position));

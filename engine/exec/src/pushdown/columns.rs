@@ -112,7 +112,8 @@ impl<C> Decode<C> for WireWords {
     fn decode<D: Decoder<Context = C>>(decoder: &mut D) -> Result<WireWords, DecodeError> {
         let count = usize::decode(decoder)?;
         decoder.claim_container_read::<i64>(count)?;
-        let (mut words, mut block) = (Vec::with_capacity(count), [[0; 8]; WORDS_PER_BLOCK]);
+        let mut words = Vec::with_capacity(count);
+        let mut block = [[0; 8]; WORDS_PER_BLOCK];
         while words.len() < count {
             let block = &mut block[..WORDS_PER_BLOCK.min(count - words.len())];
             decoder.reader().read(block.as_flattened_mut())?;

@@ -241,7 +241,8 @@ impl PartialGroups {
         let groups = self.table.insert(&keys.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(), all.len());
         let groups = RowGroups::new(groups, self.table.count());
         for (call, partials) in &mut self.calls {
-            let (mut rows, mut filtered) = (Cow::Borrowed(&all[..]), None);
+            let mut rows = Cow::Borrowed(&all[..]);
+            let mut filtered = None;
             if let Some(filter) = &call.filter {
                 rows = Cow::Owned(filter.select(&batch, &all)?);
                 filtered = Some(groups.select(&rows));

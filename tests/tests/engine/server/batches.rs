@@ -36,7 +36,8 @@ async fn both_protocols_send_every_cell() {
 
         let parse = |message: &SimpleQueryMessage| {
             let SimpleQueryMessage::Row(row) = message else { return None };
-            let (id, n) = (row.get(0)?.parse().unwrap(), row.get(1).map(|n| n.parse().unwrap()));
+            let id = row.get(0)?.parse().unwrap();
+            let n = row.get(1).map(|n| n.parse().unwrap());
             Some((id, n, row.get(2).map(str::to_owned), row.get(3).map(str::to_owned)))
         };
         let text: Vec<Cells> = client.simple_query(sql).await.unwrap().iter().filter_map(parse).collect();
@@ -55,7 +56,8 @@ async fn the_embedded_api_reads_every_cell() {
     db.batch(TABLE).await.unwrap();
     for (sql, count) in [LONG, SHORT] {
         assert!(db.query_all::<Cells>(sql, ()).await.unwrap() == expected(count), "{sql}");
-        let (mut rows, mut streamed) = (db.query::<Cells>(sql, ()).await.unwrap(), Vec::new());
+        let mut rows = db.query::<Cells>(sql, ()).await.unwrap();
+        let mut streamed = Vec::new();
         while let Some(row) = rows.next().await.unwrap() {
             streamed.push(row);
         }

@@ -130,7 +130,8 @@ fn uncontradicted_places(offsets: &[i64]) -> Vec<usize> {
 
     // Compare each with the greatest before it, and then with the least after it.
     let mut is_in_order = vec![false; offsets.len()];
-    let (mut greatest, mut least) = (first, last);
+    let mut greatest = first;
+    let mut least = last;
     for &at in &possible {
         is_in_order[at] = in_order(greatest, at);
         greatest = std::cmp::max_by_key(greatest, at, |it| offsets[*it]);

@@ -328,7 +328,8 @@ impl Transaction {
     ) -> Result<Option<Vec<(Bytes, Bytes)>>> {
         let at_write = scan.running.front().filter(|part| part.reduced_end <= scan.rest.start);
         let Some(part) = at_write.filter(|_| self.can_push_down(scan)) else { return Ok(None) };
-        let (end, is_last_part) = (part.end.clone(), part.is_last_part);
+        let end = part.end.clone();
+        let is_last_part = part.is_last_part;
 
         let request = Scan {
             limit: Some(scan.next_page_pairs().min(limit).max(1)),

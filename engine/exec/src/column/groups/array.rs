@@ -97,7 +97,8 @@ fn range_of(words: &[i64]) -> WordRange {
 fn cells_of(keys: &[KeyWords], ranges: &[WordRange]) -> Vec<u32> {
     let mut cells = vec![0_u32; keys.first().map_or(0, |words| words.len())];
     for (words, (least, greatest)) in keys.iter().zip(ranges) {
-        let (least, base) = (*least, greatest.abs_diff(*least) + 1);
+        let least = *least;
+        let base = greatest.abs_diff(least) + 1;
         for (cell, word) in cells.iter_mut().zip(words.iter()) {
             let digit = word.wrapping_sub(least).cast_unsigned();
             let is_inside = (digit < base) & (*cell != NO_CELL);

@@ -177,7 +177,8 @@ fn insert_values(
     count: usize,
     new_rows: &mut Vec<u32>,
 ) -> Vec<u32> {
-    let (mut numbers, known_count) = (hash_values(keys, count), slots.count());
+    let mut numbers = hash_values(keys, count);
+    let known_count = slots.count();
     for (row, number) in numbers.iter_mut().enumerate() {
         // The keys that this batch has brought are still only in the batch.
         let is_equal = |number: usize| match number.checked_sub(known_count) {

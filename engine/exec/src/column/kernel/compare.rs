@@ -87,10 +87,14 @@ fn compare_values(op: CompareOp, left: &ColumnVector, right: &ColumnVector) -> R
             other => (Cow::Borrowed(other), 1),
         }
     }
-    let (count, (left, left_step), (right, right_step)) = (left.count(), with_stride(left), with_stride(right));
-    let (left, right): (&ColumnVector, &ColumnVector) = (&left, &right);
+    let count = left.count();
+    let (left, left_step) = with_stride(left);
+    let (right, right_step) = with_stride(right);
+    let left: &ColumnVector = &left;
+    let right: &ColumnVector = &right;
     RowMask::of_rows(count, |row| {
-        let (one, other) = (row * left_step, row * right_step);
+        let one = row * left_step;
+        let other = row * right_step;
         !left.is_null(one)
             && !right.is_null(other)
             && match op {
@@ -102,7 +106,8 @@ fn compare_values(op: CompareOp, left: &ColumnVector, right: &ColumnVector) -> R
 
 /// IN with sorted `members`, and with a NULL beside them if `has_null`.
 pub(super) fn test_membership(input: &ColumnVector, members: &ColumnVector, has_null: bool) -> Truths {
-    let (count, is_short) = (input.count(), members.count() <= MAX_MEMBERS_FOR_PASSES);
+    let count = input.count();
+    let is_short = members.count() <= MAX_MEMBERS_FOR_PASSES;
     let found = match (input, members) {
         (ColumnVector::Words(input), ColumnVector::Words(members))
             if input.kind == members.kind && input.kind != WordKind::Float8 =>
@@ -128,7 +133,8 @@ pub(super) fn test_membership(input: &ColumnVector, members: &ColumnVector, has_
 
 /// Whether the sorted `members` have the value in a `row` of `input`.
 fn search(members: &ColumnVector, input: &ColumnVector, row: usize) -> bool {
-    let (mut low, mut high) = (0, members.count());
+    let mut low = 0;
+    let mut high = members.count();
     while low < high {
         let middle = usize::midpoint(low, high);
         if members.compare(middle, input, row).is_lt() { low = middle + 1 } else { high = middle }

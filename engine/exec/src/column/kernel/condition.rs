@@ -28,7 +28,8 @@ impl Kernel {
             return Some(self.truths(columns, rows)?.is_true.select(rows));
         };
         // The first parts narrow a mask, as long as that is cheaper than gathering the rows that are left.
-        let (mut passed, mut parts) = (RowMask::filled(rows.len(), true), &parts[..]);
+        let mut passed = RowMask::filled(rows.len(), true);
+        let mut parts = &parts[..];
         while let [part, rest @ ..] = parts
             && part.suits_whole_columns(columns, rows, &passed)
         {

@@ -10,9 +10,11 @@ const ROWS_PER_WORD: usize = u64::BITS as usize;
 
 /// For each byte, the positions of its set bits.
 static SET_BITS: [[u8; 8]; 256] = {
-    let (mut table, mut bit) = ([[0; 8]; 256], 0);
+    let mut table = [[0; 8]; 256];
+    let mut bit = 0;
     while bit < 256 * 8 {
-        let (byte, position) = (bit / 8, bit % 8);
+        let byte = bit / 8;
+        let position = bit % 8;
         if byte >> position & 1 == 1 {
             table[byte][(byte & ((1_usize << position) - 1)).count_ones() as usize] = position as u8;
         }
@@ -146,8 +148,8 @@ impl BitOrAssign<&RowMask> for RowMask {
 
 #[multiversion(targets("x86_64+avx2"))]
 fn test_pairs<T: Copy, F: Fn(T, T) -> bool>(left: &[T], right: &[T], test: F, words: &mut [u64]) {
-    let ((left, left_rest), (right, right_rest)) =
-        (left.as_chunks::<ROWS_PER_WORD>(), right.as_chunks::<ROWS_PER_WORD>());
+    let (left, left_rest) = left.as_chunks::<ROWS_PER_WORD>();
+    let (right, right_rest) = right.as_chunks::<ROWS_PER_WORD>();
     for (word, (left, right)) in words.iter_mut().zip(left.iter().zip(right)) {
         let mut bits = 0;
         for bit in 0..ROWS_PER_WORD {
@@ -177,7 +179,8 @@ fn list_set_bits(words: &[u64], positions: &mut [u32]) {
     let mut end = 0;
     for (at, word) in words.iter().enumerate().filter(|(_, word)| **word != 0) {
         for (index, byte) in word.to_le_bytes().into_iter().enumerate() {
-            let (first, bits) = ((at * ROWS_PER_WORD + index * 8) as u32, SET_BITS[usize::from(byte)]);
+            let first = (at * ROWS_PER_WORD + index * 8) as u32;
+            let bits = SET_BITS[usize::from(byte)];
             for (position, bit) in positions[end..end + 8].iter_mut().zip(bits) {
                 *position = first + u32::from(bit);
             }

@@ -10,7 +10,8 @@ use quorate_types::like::LikePattern;
 
 /// The rows that equal one of a few `members`. A NULL counts as an empty string.
 pub(super) fn is_member(column: &TextColumn, members: &TextColumn) -> RowMask {
-    let (single_bytes, mut found) = (column.single_bytes(), RowMask::filled(column.count(), false));
+    let single_bytes = column.single_bytes();
+    let mut found = RowMask::filled(column.count(), false);
     for member in (0..members.count()).map(|at| members.bytes(at)) {
         match (single_bytes, member) {
             (Some(bytes), &[wanted]) => found |= &RowMask::of_items(bytes, move |byte| byte == wanted),
@@ -22,12 +23,15 @@ pub(super) fn is_member(column: &TextColumn, members: &TextColumn) -> RowMask {
 }
 
 fn is_equal(column: &TextColumn, wanted: &[u8]) -> RowMask {
-    let ((text, bounds), length) = (column.buffer(), wanted.len());
+    let (text, bounds) = column.buffer();
+    let length = wanted.len();
     let mut equal = RowMask::of_pairs(&bounds[..column.count()], &bounds[1..], move |start, end| end - start == length);
     // The first eight bytes are compared as one word, which spares most strings a function call.
-    let (mut head, head_length) = ([0; 8], length.min(8));
+    let mut head = [0; 8];
+    let head_length = length.min(8);
     head[..head_length].copy_from_slice(&wanted[..head_length]);
-    let (head, head_bits) = (u64::from_le_bytes(head), u64::MAX.unbounded_shr(64 - 8 * head_length as u32));
+    let head = u64::from_le_bytes(head);
+    let head_bits = u64::MAX.unbounded_shr(64 - 8 * head_length as u32);
     equal.retain(|row| match text[bounds[row]..].first_chunk() {
         Some(own) if length <= 8 => u64::from_le_bytes(*own) & head_bits == head,
         Some(own) if u64::from_le_bytes(*own) != head => false,
@@ -73,7 +77,9 @@ impl LikeKernel {
     /// The rows in which the required piece begins.
     fn candidates(&self, texts: &TextColumn) -> RowMask {
         let Some(finder) = &self.required else { return RowMask::filled(texts.count(), true) };
-        let ((text, bounds), mut candidates, mut row) = (texts.buffer(), RowMask::filled(texts.count(), false), 0);
+        let (text, bounds) = texts.buffer();
+        let mut candidates = RowMask::filled(texts.count(), false);
+        let mut row = 0;
         while let Some(offset) = finder.find(&text[bounds[row]..]) {
             let start = bounds[row] + offset;
             row += bounds[row + 1..].iter().take_while(|end| **end <= start).count();

@@ -149,7 +149,8 @@ fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn ColumnSource, row
     let (mut result, mut open) = (PiecewiseResult::new(columns), rows.to_vec());
     for [condition, value] in branches.as_chunks::<2>().0 {
         let holds = condition.truths(columns, &open)?.is_true;
-        let (chosen, rest) = (holds.select(&open), (!holds).select(&open));
+        let chosen = holds.select(&open);
+        let rest = (!holds).select(&open);
         result.set(&chosen, &*value.values(columns, &chosen)?);
         open = rest;
     }

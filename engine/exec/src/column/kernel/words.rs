@@ -22,7 +22,8 @@ pub(super) fn apply_pairwise<F: Fn(i64, i64) -> (i64, i64)>(
     right: &[i64],
     operate: F,
 ) -> Option<Vec<i64>> {
-    let (mut results, mut failures) = (Vec::with_capacity(left.len()), 0);
+    let mut results = Vec::with_capacity(left.len());
+    let mut failures = 0;
     results.extend(left.iter().zip(right).map(|(left, right)| {
         let (word, failure) = operate(*left, *right);
         failures |= failure;

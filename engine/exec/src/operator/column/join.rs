@@ -354,7 +354,8 @@ impl ColumnarHashJoin {
 
 /// The rows that have a candidate, or those that have none.
 fn rows_with_candidate(candidates: &[u32], has_one: bool) -> Vec<u32> {
-    let (mut rows, mut kept) = (vec![0; candidates.len()], 0);
+    let mut rows = vec![0; candidates.len()];
+    let mut kept = 0;
     // Every row is written, so that no branch depends on the data.
     for (row, candidate) in (0..).zip(candidates) {
         rows[kept] = row;

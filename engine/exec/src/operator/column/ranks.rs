@@ -44,10 +44,12 @@ impl ColumnarRanks {
         let ProgramOp::Window { window, .. } = &tree.step else { return Ok(None) };
         let Some(mut batch) = self.input.next_batch(context).await? else { return Ok(None) };
         let compile = || window_keys(window).map(|key| CompiledExpr::new(key, context)).collect();
-        let (formulas, rows) = (&*self.formulas.get_or_insert_with(compile), all_rows(batch.count));
+        let formulas = &*self.formulas.get_or_insert_with(compile);
+        let rows = all_rows(batch.count);
 
         // Find the rows that begin a partition, and those that begin a group of peers.
-        let (mut begins_partition, mut begins_peers) = (vec![false; batch.count], vec![false; batch.count]);
+        let mut begins_partition = vec![false; batch.count];
+        let mut begins_peers = vec![false; batch.count];
         let previous_keys = std::mem::take(&mut self.last_keys);
         for (place, key) in Vec::from_iter(window_keys(window)).into_iter().enumerate() {
             let values = formulas[place].values(key, &batch, &rows, context).await?;

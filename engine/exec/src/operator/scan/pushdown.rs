@@ -195,7 +195,8 @@ async fn rows_of_page(
 ) -> Result<Vec<Row>> {
     count_entries(scan, pairs.len(), context);
     interrupt::spend_and_yield(pairs.len()).await?;
-    let (mut entries, mut rows) = (pairs.into_iter(), Vec::new());
+    let mut entries = pairs.into_iter();
+    let mut rows = Vec::new();
     while entries.len() > 0 {
         rows.extend(entry_rows(scan, layout, &mut entries, context).await?.into_iter().flatten());
     }

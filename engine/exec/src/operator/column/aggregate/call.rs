@@ -180,7 +180,8 @@ impl AggregateCallStates {
             AggregateCallStates::Partial(states) => states.add(groups, args.first().map(AsRef::as_ref))?,
             AggregateCallStates::Doubles(sums) => add_doubles(sums, groups, &args[0], call)?,
             AggregateCallStates::General(states, bytes) => {
-                let (mut values, keeps_nulls) = (Vec::with_capacity(args.len()), call.function.keeps_nulls());
+                let mut values = Vec::with_capacity(args.len());
+                let keeps_nulls = call.function.keeps_nulls();
                 // One batch may repeat a large value in all its rows.
                 let mut growth = context.new_memory_charge("an aggregation");
                 for (row, group) in groups.numbers().iter().enumerate() {

@@ -65,14 +65,16 @@ impl ColumnarAggregate {
             ProgramOp::Aggregate { sets, .. } if !sets.is_empty() => Some(GroupingSets::new(sets)),
             _ => None,
         };
-        let (input, table) = (ColumnOperator::for_columns(&tree.inputs[0], needed), GroupTable::new(keys.len()));
+        let input = ColumnOperator::for_columns(&tree.inputs[0], needed);
+        let table = GroupTable::new(keys.len());
         ColumnarAggregate { input, table, sets, calls: Vec::new(), rest: 0..0, _memory: None }
     }
 
     /// Makes all groups; `false` if they do not fit into memory.
     pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
         let (keys, calls) = keys_and_calls(tree);
-        let (formulas, mut memory) = (compile_all(&keys, context), context.new_memory_charge("an aggregation"));
+        let formulas = compile_all(&keys, context);
+        let mut memory = context.new_memory_charge("an aggregation");
         self.calls = calls.iter().map(|call| ColumnarAggregateCall::new(call, context)).collect();
         // Without keys there is one group, even if there are no rows.
         let rows_of_no_input = usize::from(keys.is_empty() && matches!(tree.step, ProgramOp::Aggregate { .. }));
@@ -99,7 +101,8 @@ impl ColumnarAggregate {
                 return Ok(false);
             }
         }
-        (self.rest, self._memory) = (0..self.group_count(), Some(memory));
+        self.rest = 0..self.group_count();
+        self._memory = Some(memory);
         Ok(true)
     }
 

@@ -27,7 +27,8 @@ impl GroupingSets {
     pub fn new(sets: &[Vec<usize>]) -> GroupingSets {
         let mut all = GroupingSets { sets: Vec::new(), groups: Vec::new(), finest_count: 0 };
         for (at, places) in (0..).zip(sets) {
-            let (table, mut by_number) = (GroupTable::new(places.len()), Vec::new());
+            let table = GroupTable::new(places.len());
+            let mut by_number = Vec::new();
             // A set without keys has one group, even if there are no rows.
             if places.is_empty() {
                 by_number.push(all.groups.len() as u32);
