@@ -43,7 +43,7 @@ struct ScannedColumn {
     slot: usize,
     /// All that determines how it is decoded, as its name in the cache; `None` if it is not worth caching.
     name: Option<Vec<u8>>,
-    /// About the most bytes that a value takes in the cache.
+    /// About the bytes that a value takes in the cache, unless its row has fewer.
     typical_value_bytes: usize,
     default: Value,
     /// The column's values in all rows of the batch, kept so that several conditions unpack it once.
@@ -137,23 +137,31 @@ impl ScanBatch {
         self.pairs.push(key, value)
     }
 
-    /// Finds the columns of some rows of a segment, and decodes those that the cache lacks and would keep. Returns whether
-    /// all are there now; `None` if the rows cannot be read.
-    pub(super) fn prepare_segment(&mut self, segment: &Arc<Segment>, rows: &Range<usize>) -> Option<bool> {
-        if self.place_of_segment(segment, rows).is_none() {
+    /// Finds the columns of some rows of a segment, and decodes those that the cache lacks and would keep. Returns the
+    /// segment's place in the batch; `None` if the rows cannot be read.
+    pub(super) fn prepare_segment(&mut self, segment: &Arc<Segment>, rows: &Range<usize>) -> Option<usize> {
+        self.place_of_segment(segment, rows).or_else(|| {
             self.segments.push(self.decode_segment(segment, rows.start)?);
-        }
-        Some(self.segments[self.place_of_segment(segment, rows)?].columns.len() == self.columns.len())
+            self.place_of_segment(segment, rows)
+        })
     }
 
-    /// Appends rows of a segment that is prepared.
-    pub(super) fn push_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
-        let place = self.place_of_segment(segment, &rows)?;
+    /// Whether the cache has all columns of the segment at a place.
+    pub(super) fn has_columns_of(&self, place: usize) -> bool {
+        self.segments[place].columns.len() == self.columns.len()
+    }
+
+    /// Appends rows of the segment at a place.
+    pub(super) fn push_segment_rows(&mut self, place: usize, rows: Range<usize>) {
         let first = self.segments[place].rows.start;
+        let rows = rows.start - first..rows.end - first;
         self.place_pairs();
         self.cached_rows += rows.len();
-        self.stretches.push(Stretch { segment: Some(place), rows: rows.start - first..rows.end - first });
-        Some(())
+        match self.stretches.last_mut() {
+            // Older versions of the same keys have cut the run.
+            Some(last) if last.segment == Some(place) && last.rows.end == rows.start => last.rows.end = rows.end,
+            _ => self.stretches.push(Stretch { segment: Some(place), rows }),
+        }
     }
 
     fn place_of_segment(&self, segment: &Arc<Segment>, rows: &Range<usize>) -> Option<usize> {
@@ -234,35 +242,44 @@ impl ScanBatch {
 
     /// Reads the selected `rows` of the column at a position from each source at once, and interleaves them.
     fn gather(&self, place: usize, mut rows: &[u32]) -> Option<ColumnVector> {
-        // The pairs are the last source.
+        // Deal the rows to their sources, of which the pairs are the last.
         let mut selections = vec![Vec::new(); self.segments.len() + 1];
-        let mut order = Vec::with_capacity(self.stretches.len());
+        let mut order = Vec::with_capacity(rows.len());
         let mut start = 0;
         for stretch in &self.stretches {
             let source = stretch.segment.unwrap_or(self.segments.len());
-            let end = start + stretch.rows.len() as u32;
-            let within = rows.split_off(..rows.partition_point(|row| *row < end))?;
             let selection = &mut selections[source];
-            let first = stretch.rows.start as u32;
-            order.extend((!within.is_empty()).then(|| (source, selection.len()..selection.len() + within.len())));
-            selection.extend(within.iter().map(|row| row - start + first));
+            let end = start + stretch.rows.len() as u32;
+            while let [row, later @ ..] = rows
+                && *row < end
+            {
+                order.push((source as u32, selection.len() as u32));
+                selection.push(row - start + stretch.rows.start as u32);
+                rows = later;
+            }
             start = end;
         }
-        let read = |(source, selection): (usize, &Vec<u32>)| match self.segments.get(source) {
-            _ if selection.is_empty() => Some(ColumnVector::default()),
-            Some(segment) => segment.columns[place].gather(selection, &self.columns[place].default),
-            None => self.pairs.column(self.columns[place].slot, selection).map(Cow::into_owned),
-        };
-        let mut sources: Vec<ColumnVector> = selections.iter().enumerate().map(read).collect::<Option<_>>()?;
-        if let Some((first, _)) = order.first()
-            && order.iter().all(|(source, _)| source == first)
-        {
-            return Some(sources.swap_remove(*first));
-        }
+
+        // Read one source after the other.
         let mut column = ColumnVector::default();
-        let numbers = all_rows(self.count());
-        order.into_iter().for_each(|(source, rows)| column.extend_from(&sources[source], &numbers[rows]));
-        Some(column)
+        let mut offsets = Vec::with_capacity(selections.len());
+        for (source, selection) in selections.iter().enumerate() {
+            offsets.push(column.count() as u32);
+            if selection.is_empty() {
+                continue;
+            }
+            let values = match self.segments.get(source) {
+                Some(segment) => segment.columns[place].gather(selection, &self.columns[place].default)?,
+                None => self.pairs.column(self.columns[place].slot, selection)?.into_owned(),
+            };
+            if selection.len() == order.len() {
+                return Some(values);
+            }
+            column.extend_from(&values, &all_rows(selection.len()));
+        }
+
+        // Put the values in the order of the batch.
+        Some(column.gather(&Vec::from_iter(order.iter().map(|(source, number)| offsets[*source as usize] + number))))
     }
 
     fn place_of(&self, slot: usize) -> Option<usize> {

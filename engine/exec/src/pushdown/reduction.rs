@@ -161,6 +161,7 @@ impl PushdownExecution {
     #[inline(always)]
     fn has_no_match(&self, row: &[u8]) -> bool {
         let excludes = |filter: &JoinFilter| filter.integer_column.is_some_and(|id| filter.keys.excludes(row, id));
+        // The first test saves most scans a call for each row.
         !self.join_filters.is_empty() && self.join_filters.iter().any(excludes)
     }
 
@@ -176,13 +177,14 @@ impl PushdownExecution {
         self.end_batch_if_full()
     }
 
-    fn add_segment_rows(&mut self, segment: &Arc<Segment>, rows: Range<usize>) -> Option<()> {
+    fn add_segment_rows(&mut self, segment: &Arc<Segment>, mut rows: Range<usize>) -> Option<()> {
         if self.batch.has_many_segments() {
             self.end_batch()?;
             self.batch.forget_segments();
         }
+        let place = self.batch.prepare_segment(segment, &rows)?;
         // Rows whose columns the cache would not keep are decoded as pairs, and only as far as they pass the filter.
-        if !self.batch.prepare_segment(segment, &rows)? {
+        if !self.batch.has_columns_of(place) {
             let mut added = Some(());
             segment.visit_rows(rows, &mut |key, row| added = added.and_then(|()| self.add_row(key, row, row))).ok()?;
             return added;
@@ -192,10 +194,11 @@ impl PushdownExecution {
             self.end_batch()?;
         }
         // A batch of up to twice the usual rows costs less than cutting the segment's strings in two.
-        for start in rows.clone().step_by(2 * self.batch_rows) {
-            let part = start..rows.end.min(start + 2 * self.batch_rows);
+        while !rows.is_empty() {
+            let part = rows.start..rows.end.min(rows.start + 2 * self.batch_rows);
+            rows.start = part.end;
             self.bytes += part.len() * segment.pair_bytes();
-            self.batch.push_segment_rows(segment, part)?;
+            self.batch.push_segment_rows(place, part);
             if is_unmixed { self.end_batch() } else { self.end_batch_if_full() }?;
         }
         Some(())

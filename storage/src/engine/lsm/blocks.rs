@@ -111,12 +111,11 @@ impl KeyspaceBlocks {
     /// The pairs of `span` as of `batch`, ascending in each row.
     pub(super) fn parts(&self, span: &Span, batch: u64) -> Vec<Vec<BlockPart>> {
         let Some(rows) = self.0.get() else { return Vec::new() };
-        let rows = rows.read().clone();
         let parts = |row: &Arc<DisjointBlocks<MemtableBlock>>| -> Vec<BlockPart> {
             let visible = row.overlapping(span).iter().filter(|stamped| stamped.batch <= batch);
             visible.map(|stamped| (stamped.block.clone(), stamped.block.within(span), stamped.batch)).collect()
         };
-        rows.iter().map(parts).filter(|parts| !parts.is_empty()).collect()
+        non_empty_runs(&rows.read()).map(parts).filter(|parts| !parts.is_empty()).collect()
     }
 
     /// The span of the first row, if that has at least `least` bytes.

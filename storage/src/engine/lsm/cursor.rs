@@ -7,6 +7,8 @@
 //! Where sources do not interleave, an entry costs one comparison. So does a seek, for each lane that is already past
 //! its key. In a long scan most entries cost none, since the first lane lends them in runs (`run_cursor.rs`).
 //!
+//! Invariant: of two tables with one key, the one that a lookup asks first has the later batch. So this cursor, which goes by
+//! that order, and the merge of `scan.rs`, which goes by batches, choose the same version.
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
 use super::dead_spans::SpanSkippingView;
@@ -289,10 +291,11 @@ impl<'a> MergeCursor<'a> {
                     at += 1;
                 }
                 Ordering::Equal => {
+                    // The older lane moves on. If that is the second, the first has found its place.
                     if lane.recency() > next.recency() {
-                        std::mem::swap(lane, next);
+                        at += 1;
                     }
-                    if !lane.advance()? {
+                    if !self.lanes[at].advance()? {
                         self.lanes.remove(at);
                         break;
                     }

@@ -16,8 +16,8 @@ use std::sync::Arc;
 const MIN_WALK_ROWS: usize = 16;
 /// A shorter run of a block counts as a failed search.
 const MIN_BLOCK_RUN_ROWS: usize = 4;
-/// After so many failed searches in a row, the cursor pauses between them. With the search that makes a prime number of
-/// entries, so that lanes which take turns are all searched.
+/// After so many failed searches in a row, the cursor searches only at every 31st entry. That number is prime, so that
+/// lanes which take turns are all searched.
 const MAX_FAILED_RUN_SEARCHES: u64 = 6;
 const ENTRIES_BETWEEN_RUN_SEARCHES: u8 = 30;
 
