@@ -37,8 +37,8 @@ use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
-/// The share of a table's rows that may have been updated or deleted before its scans are priced as if no columns were cached.
-/// New versions lie in the memtable or in young files, and cut the cached rows into short runs.
+/// Once this share of a table's rows was updated through the node since its start, or half as many deleted, scans are priced as
+/// if no columns were cached. The new versions cut the cached rows into short runs.
 const MAX_REWRITTEN_SHARE_OF_CACHED_TABLE: f64 = 0.1;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
 const MAX_SAMPLE_BYTES: u64 = 16 << 20;
@@ -180,7 +180,7 @@ impl StatisticsSource for StatisticsCache {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return false };
         let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
-        // An insert cancels out, and a deletion counts twice.
+        // Inserts cancel out.
         let RowChangeCounts { primary, changed, growth } = entry.written;
         let rewritten = if primary == table.primary.id { changed as f64 - growth as f64 } else { 0.0 };
         self.has_column_cache.load(Ordering::Relaxed) && rewritten < MAX_REWRITTEN_SHARE_OF_CACHED_TABLE * rows

@@ -64,14 +64,13 @@ pub fn key_filter_cost_factor(share: f64) -> f64 {
 /// The rows of a span that cost their full price. They pay for the first page and for starting the program, and a table
 /// of no more rows often lies in the memtable, where no columns are cached.
 pub(crate) const ROWS_BEFORE_COLUMNS: f64 = SMALL_TABLE_ROWS;
-/// The relative cost of a row and its conditions in a scan of cached columns. An undisturbed table costs a twentieth, and one with
-/// every tenth row updated about this much.
-const COLUMN_COST_FACTOR: f64 = 0.2;
+/// The relative cost of a row and its conditions in a scan of cached columns. A look-up by key was measured at 55 such rows.
+const COLUMN_COST_FACTOR: f64 = 0.4;
 
-/// The rows that cost as much from blocks as `rows` in so many `spans` do from cached columns.
-pub(crate) fn discount_cached_rows(rows: f64, spans: f64) -> f64 {
-    let full_price = rows.min(spans * ROWS_BEFORE_COLUMNS);
-    full_price + COLUMN_COST_FACTOR * (rows - full_price)
+/// The cost that cached columns save a scan of `rows` in so many `spans`, if a row from a block costs `each`.
+pub(crate) fn cache_saving(rows: f64, spans: f64, each: f64) -> f64 {
+    let cached_rows = (rows - spans * ROWS_BEFORE_COLUMNS).max(0.0);
+    cached_rows * each * (1.0 - COLUMN_COST_FACTOR)
 }
 
 /// The prices of reading one table.

@@ -49,6 +49,9 @@ pub(in crate::optimizer) struct AccessPath {
     pub(in crate::optimizer) passing: f64,
     /// The cost of reading all rows in the spans.
     pub(in crate::optimizer) whole: f64,
+    /// The part of `whole` that cached columns are likely to save. Only joins count on it: where the columns are not cached after
+    /// all, a scan that has displaced an index takes ten times as long as that would.
+    pub(super) cache_saving: f64,
     /// The cost of the rows that are wanted, in the order that is wanted.
     pub(in crate::optimizer) cost: f64,
     /// Its spans come from the alternatives of a condition.
@@ -352,8 +355,9 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     // Columns serve only an ascending scan that is read to its end.
     let reads_all = !fetch && !provided.reverse && first.is_none();
     let is_cached = reads_all && reads_cached_columns(wish, &needed, &unused);
-    let priced_rows = if is_cached { cost::discount_cached_rows(rows, span_count) } else { rows };
-    let whole = seeks + priced_rows * (each + filters * cost::CONDITION_COST);
+    let each = each + filters * cost::CONDITION_COST;
+    let whole = seeks + rows * each;
+    let cache_saving = if is_cached { cost::cache_saving(rows, span_count, each) } else { 0.0 };
     // With a prefix of the order, the scan ends after the ties of the last wanted row.
     let is_prefix = (1..wish.order.len()).contains(&common_prefix_length(&provided.order, wish.order));
     let takes_prefix = wish.saving == ScanSaving::OrderPrefix && !wish.rules_off.has(OptimizerRule::IncrementalSort);
@@ -380,6 +384,7 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
         rows,
         passing,
         whole,
+        cache_saving,
         cost: 0.0,
         is_keyset,
         fetch,

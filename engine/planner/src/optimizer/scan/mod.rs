@@ -217,7 +217,7 @@ impl Planner {
             skip: None,
             search: None,
             nearest: None,
-            cost: path.whole,
+            cost: path.whole - path.cache_saving,
             table_rows: profile.statistics.map(|_| profile.rows),
             table,
         };

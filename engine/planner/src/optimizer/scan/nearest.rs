@@ -315,7 +315,10 @@ impl Planner {
             exact_below: exact_below.map(|entries| entries as usize),
         };
         let whole = price.min(exact_cost);
-        Some(VectorPath { path: AccessPath { used: Vec::new(), whole, fetch, reverse: false, ..path }, nearest })
+        Some(VectorPath {
+            path: AccessPath { used: Vec::new(), whole, cache_saving: 0.0, fetch, reverse: false, ..path },
+            nearest,
+        })
     }
 
     /// Whether the values of the parameters might make the key of the wanted distance that of a vector index.

@@ -83,6 +83,7 @@ pub(in crate::optimizer) fn choose_inverted_path(wish: &ScanRequirements<'_>) ->
         path.passing = path.rows * left;
         let each = prices.entry + prices.key + wish.conjuncts.len() as f64 * cost::CONDITION_COST;
         path.whole = tests.len() as f64 * prices.seek + path.rows * each;
+        path.cache_saving = 0.0;
         path.cost = match (access::satisfies_order(&path.order, wish.order), wish.first) {
             (true, first) => path.whole * first.map_or(1.0, |first| (first / path.passing).min(1.0)),
             (false, first) => path.whole + cost::sort_cost(path.passing, first),
