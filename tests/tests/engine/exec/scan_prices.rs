@@ -16,7 +16,7 @@ fn load(db: &Database) {
 }
 
 fn scans_all_rows(db: &Database, query: &str) -> bool {
-    let plan: Vec<String> = db.query_all(&format!("EXPLAIN {query}"), ()).unwrap();
+    let plan: Vec<String> = db.query_all(format!("EXPLAIN {query}"), ()).unwrap();
     plan.iter().any(|line| line.contains("Seq Scan on many"))
 }
 
