@@ -37,9 +37,11 @@ use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
-/// Once this share of a table's rows was updated through the node since its start, or half as many deleted, scans are priced as
-/// if no columns were cached. The new versions cut the cached rows into short runs.
-const MAX_REWRITTEN_SHARE_OF_CACHED_TABLE: f64 = 0.1;
+/// Once this share of a table's rows has changed through the node since its start, other than by bulk loads, scans are priced as
+/// if no columns were cached. The memtable's rows are not cached, and new versions cut the cached rows into short runs.
+const MAX_CHANGED_SHARE_OF_CACHED_TABLE: f64 = 0.1;
+/// A commit that adds so many rows to a table usually writes them as sorted blocks, which can be cached before a flush.
+const MIN_BULK_LOAD_ROWS: i64 = 10_000;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
 const MAX_SAMPLE_BYTES: u64 = 16 << 20;
 
@@ -91,6 +93,8 @@ struct TableStatisticsEntry {
     written: RowChangeCounts,
     /// The part of `written` that the statistics include.
     analyzed: RowChangeCounts,
+    /// The rows of `written` that bulk loads have added.
+    bulk_loaded_rows: u64,
 }
 
 /// The rows that were changed under one primary index.
@@ -180,10 +184,9 @@ impl StatisticsSource for StatisticsCache {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return false };
         let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
-        // Inserts cancel out.
-        let RowChangeCounts { primary, changed, growth } = entry.written;
-        let rewritten = if primary == table.primary.id { changed as f64 - growth as f64 } else { 0.0 };
-        self.has_column_cache.load(Ordering::Relaxed) && rewritten < MAX_REWRITTEN_SHARE_OF_CACHED_TABLE * rows
+        let is_written = entry.written.primary == table.primary.id;
+        let changed = if is_written { entry.written.changed.saturating_sub(entry.bulk_loaded_rows) } else { 0 };
+        self.has_column_cache.load(Ordering::Relaxed) && (changed as f64) < MAX_CHANGED_SHARE_OF_CACHED_TABLE * rows
     }
 }
 
@@ -356,9 +359,13 @@ impl StatisticsCache {
         if entry.written.primary != more.primary {
             entry.written = RowChangeCounts { primary: more.primary, ..RowChangeCounts::default() };
             entry.analyzed = entry.written;
+            entry.bulk_loaded_rows = 0;
         }
         entry.written.changed += more.changed;
         entry.written.growth += more.growth;
+        if more.growth >= MIN_BULK_LOAD_ROWS {
+            entry.bulk_loaded_rows += more.growth.unsigned_abs();
+        }
         let header = entry.header.as_ref().filter(|header| header.primary == more.primary.0);
         let enough = REANALYZE_MIN_CHANGED_ROWS.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
         if entry.unanalyzed().changed >= enough

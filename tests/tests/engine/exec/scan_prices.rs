@@ -38,6 +38,21 @@ fn only_cached_columns_make_a_scan_cheap() {
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
+fn a_table_filled_by_small_commits_keeps_its_look_ups() {
+    let directory = tempfile::tempdir().unwrap();
+    let db = Database::open(directory.path()).unwrap();
+    load(&db);
+    db.batch("TRUNCATE many").unwrap();
+    for first in (1..60_000).step_by(500) {
+        db.batch(&format!("INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series({first}, {first} + 499) i"))
+            .unwrap();
+    }
+    db.batch("ANALYZE many").unwrap();
+    assert!(!scans_all_rows(&db, JOIN));
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_database_in_memory_keeps_its_look_ups() {
     let db = Database::in_memory().unwrap();
     load(&db);

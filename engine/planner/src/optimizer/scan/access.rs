@@ -49,8 +49,8 @@ pub(in crate::optimizer) struct AccessPath {
     pub(in crate::optimizer) passing: f64,
     /// The cost of reading all rows in the spans.
     pub(in crate::optimizer) whole: f64,
-    /// The part of `whole` that cached columns are likely to save. Only joins count on it: where the columns are not cached after
-    /// all, a scan that has displaced an index takes ten times as long as that would.
+    /// The part of `whole` that cached columns are likely to save. Joins and subqueries count on it, but the choice of an index
+    /// does not: where the columns are not cached after all, a scan would take over ten times as long as the index.
     pub(super) cache_saving: f64,
     /// The cost of the rows that are wanted, in the order that is wanted.
     pub(in crate::optimizer) cost: f64,
