@@ -8,7 +8,8 @@
 
 Embedded statements are counted on their own thread, with their allocations, and beside SQLite's. Those of a server are counted on all of
 its threads, with their share of a commit, and come from pgbench. The scans of `scans.py` are counted for each row, from table files and
-after three earlier runs; `first_scan` is the filtered sum right after a start. Needs valgrind, psql and pgbench, and takes about three minutes.
+after three earlier runs; `first_scan` is the filtered sum right after a start, and `after_updates` the same with a tenth of the rows updated.
+Needs valgrind, psql and pgbench, and takes about three minutes.
 """
 
 import argparse
@@ -34,6 +35,7 @@ ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign"}
 PSQL = "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1"
 PARTS = "embedded", "statements", "scans"
 WARM_UP_SCANS = 3
+COUNTED_SCANS = 3
 
 ROWS = 8000
 # The steps of `benches/embedded/main.rs` that run on one thread, by their numbers, with the operations in each.
@@ -184,10 +186,19 @@ def count_scans(cluster: Cluster, folder: Path) -> Iterator[Count]:
         server.control("--instr=off")
         return Count(name, instructions / scans.LINES)
 
+    def count_warm(name: str, statement: str) -> Count:
+        server.sql(f"{statement};\n" * WARM_UP_SCANS)
+        # A cached scan is so short that the node's periodic work shows in some of its counts.
+        return min(count(name, statement) for _ in range(COUNTED_SCANS))
+
     yield count("first_scan", scans.FILTERED_SUM)
     for name, statement in scans.STATEMENTS.items():
-        server.sql(f"{statement};\n" * WARM_UP_SCANS)
-        yield count(name, statement)
+        yield count_warm(name, statement)
+    # The stop flushes the new versions, which would otherwise happen during some count.
+    server.sql(scans.SCATTERED_UPDATE)
+    cluster.stop()
+    server = Server(cluster, folder)
+    yield count_warm("after_updates", scans.FILTERED_SUM)
 
 
 def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:

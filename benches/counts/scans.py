@@ -24,6 +24,7 @@ STATEMENTS = {
     "hash_join": "SELECT h.state, count(*), sum(l.price) FROM line l JOIN head h ON h.id = l.head GROUP BY 1 ORDER BY 1",
     "after_own_write": f"BEGIN; UPDATE line SET maker = maker WHERE head = {HEADS} AND n = 1; {FILTERED_SUM}; ROLLBACK",
 }
+SCATTERED_UPDATE = "UPDATE line SET maker = maker + 1 WHERE part % 10 = 0"
 WORDS = ["slow", "quick", "final", "bold", "even", "regular", "silent", "ironic", "pending", "express", "careful", "plain"]
 
 
