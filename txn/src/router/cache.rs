@@ -25,6 +25,8 @@ pub struct Route {
     leader: AtomicU64,
     /// When the leader was last found to have changed or to be unreachable. Locked only briefly.
     trouble: Mutex<Option<Instant>>,
+    /// When the replicas are due to be looked up again; see `refresh.rs`. Locked only briefly.
+    pub(super) next_refresh: Mutex<Option<Instant>>,
     pub(crate) users: RangeSessionBitmaps,
     /// Held for one count, or one change of its requests.
     pub(super) copy: Mutex<LocalCopyState>,
@@ -32,8 +34,8 @@ pub struct Route {
 
 impl Route {
     fn new(descriptor: RangeDescriptor) -> Route {
-        let (leader, trouble, users, copy) = Default::default();
-        Route { descriptor, leader, trouble, users, copy }
+        let (leader, trouble, next_refresh, users, copy) = Default::default();
+        Route { descriptor, leader, trouble, next_refresh, users, copy }
     }
 
     /// The leader, as far as known.

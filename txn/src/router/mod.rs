@@ -25,6 +25,7 @@ mod majority;
 mod many;
 mod merges;
 mod piggybacked_read;
+mod refresh;
 mod scan_slots;
 mod send;
 mod server;

@@ -40,8 +40,6 @@ const MAX_DESCRIPTOR_MISMATCHES: usize = 3;
 const MAX_REFUSALS_BEFORE_LOOKUP: usize = 8;
 /// The number of tries, about a second's worth, that skip an unresponsive node: the local replica may be out of date.
 const MAX_TRIES_SKIPPING_SILENT_NODE: usize = 12;
-/// Time limit for asking the directory whether a range has moved.
-const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The result of sending a request.
 #[derive(Debug)]
@@ -353,20 +351,6 @@ impl Router {
         let Some(view) = holder.filter(|view| view.descriptor.supersedes(&route.descriptor)) else { return false };
         self.cache_descriptors([RangeDescriptor::clone(&view.descriptor)]);
         true
-    }
-
-    /// Whether this node or the directory has newer information on a range that seems to have no leader.
-    async fn is_outdated(&self, route: &Arc<Route>) -> bool {
-        let start = &route.descriptor.span.start;
-        if let Some(view) = self.peers.store.view(route.descriptor.id) {
-            self.cache_descriptors([RangeDescriptor::clone(&view.descriptor)]);
-        }
-        let question = DirectoryRequest::Holding(start.clone());
-        let asked = self.runtime().timeout(DIRECTORY_TIMEOUT, self.directory.call_leader(&question)).await;
-        if let Some(Ok(DirectoryReply::Found(found))) = asked {
-            self.cache_descriptors(found);
-        }
-        !self.cache.read().route_for_key(start).is_some_and(|known| Arc::ptr_eq(known, route))
     }
 
     /// The node to ask when this node does not serve the range.

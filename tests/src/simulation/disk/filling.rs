@@ -15,6 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 const DATABASE: &str = "filler";
 const DISK_FULL: &str = "53100";
+/// The messages of a node whose own write has failed. A minority may run out of space, and `full-disk` strikes any node.
+const FAILED_STORE: [&str; 2] = ["disk full on the log", "disk full on the state"];
 /// The size of a disk. A node's reserve is a tenth of it.
 const CAPACITY_BYTES: u64 = 40 << 20;
 /// The space that other files leave free on a disk: a little more than the reserve.
@@ -42,7 +44,8 @@ pub(in crate::simulation) async fn strike(world: Arc<World>, target: Arc<dyn Tar
         world.trace().note(|| "the disks are full".to_owned());
         sleep(fault.lasts).await;
         for sql in ["SELECT count(*) FROM ballast", "DROP TABLE ballast"] {
-            if is_refused(target.as_ref(), rng.random_range(0..64), sql).await {
+            let refusal = refusal_of(target.as_ref(), rng.random_range(0..64), sql).await;
+            if refusal.is_some_and(|error| !FAILED_STORE.contains(&error.message.as_str())) {
                 world.found(format!("full disks refuse {sql}"));
             }
         }
@@ -76,10 +79,14 @@ async fn fill(world: &World, target: &dyn Target, rng: &mut StdRng) -> bool {
     refusals >= world.len()
 }
 
-/// Whether a statement fails for lack of space. Other faults explain any other failure.
 async fn is_refused(target: &dyn Target, node: usize, sql: &str) -> bool {
+    refusal_of(target, node, sql).await.is_some()
+}
+
+/// The error of a statement that fails for lack of space. Other faults explain any other failure.
+async fn refusal_of(target: &dyn Target, node: usize, sql: &str) -> Option<TargetError> {
     let run = async { target.connect_to(node, DATABASE).await?.batch(sql).await };
-    matches!(timeout(CLIENT_TIMEOUT, run).await, Ok(Err(error)) if error.sqlstate == DISK_FULL)
+    timeout(CLIENT_TIMEOUT, run).await.ok()?.err().filter(|error| error.sqlstate == DISK_FULL)
 }
 
 #[cfg(test)]
@@ -88,6 +95,8 @@ mod tests {
     use crate::simulation::fault::FaultKind;
     use crate::simulation::{RunPlan, WorldTarget, run};
     use quorate_storage::mutation::assert_bug_detected;
+
+    const HOLDERS: &str = "SELECT unnest(replicas)::text FROM quorate.ranges GROUP BY 1 ORDER BY 1";
 
     async fn cluster(nodes: usize) -> (Arc<World>, WorldTarget) {
         let world = World::form(&RunPlan::of(1, "counter", nodes, 0, &[])).await.unwrap();
@@ -147,16 +156,42 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_full_disk_refuses_nothing_and_gives_its_replicas_away() {
         let (world, target) = cluster(4).await;
-        let holders = "SELECT unnest(replicas)::text FROM quorate.ranges GROUP BY 1 ORDER BY 1";
-        assert!(ask(&target, 1, holders).await.starts_with("1 2 3"));
+        assert!(ask(&target, 1, HOLDERS).await.starts_with("1 2 3"));
         world.disk(0).limit(CAPACITY_BYTES, CAPACITY_BYTES / 25);
         for node in 0..8 {
             sleep(Duration::from_millis(500)).await;
             ask(&target, node, INSERT).await;
         }
         sleep(Duration::from_secs(30)).await;
-        assert_eq!(ask(&target, 1, holders).await, "2 3 4");
+        assert_eq!(ask(&target, 1, HOLDERS).await, "2 3 4");
         end(&world).await;
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_disks_of_replicas_that_have_moved_count() {
+        let (world, target) = cluster(4).await;
+        for node in 0..4 {
+            ask(&target, node, INSERT).await;
+        }
+
+        // The first disk is short enough to lose its replicas, but not full.
+        world.disk(0).limit(CAPACITY_BYTES, CAPACITY_BYTES / 13);
+        sleep(Duration::from_secs(40)).await;
+        assert_eq!(ask(&target, 1, HOLDERS).await, "2 3 4");
+
+        for at in [1, 3] {
+            world.disk(at).limit(CAPACITY_BYTES, CAPACITY_BYTES / 25);
+        }
+        sleep(RESUME_TIME).await;
+        for node in 0..4 {
+            assert!(is_refused(&target, node, INSERT).await, "gateway {node}");
+        }
+        end(&world).await;
+    }
+
+    #[test]
+    fn a_check_of_former_replicas_is_noticed() {
+        assert_bug_detected("former-replicas-checked", the_disks_of_replicas_that_have_moved_count);
     }
 
     #[test]

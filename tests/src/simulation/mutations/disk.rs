@@ -48,4 +48,9 @@ pub(super) const BUGS: &[Mutation] = &[
         what: "gateways commit new rows although the disks of their replicas are full",
         finder: BugDetector::Test("writes_to_full_disks_are_noticed"),
     },
+    Mutation {
+        name: "former-replicas-checked",
+        what: "a gateway judges the room of a range by replicas that have moved since",
+        finder: BugDetector::Test("a_check_of_former_replicas_is_noticed"),
+    },
 ];

@@ -9,7 +9,7 @@
 //! | of the catalog, or a piece of a record | never | |
 //!
 //! So a minority of full disks refuses nothing. Aborts, decisions and garbage collection are no commits of a gateway,
-//! and always pass.
+//! and always pass. Replicas move when disks fill, so the gateway then looks them up again from time to time.
 //!
 //! The rows that a commit replaces move into the history, so a small commit may need much space, and after its decision
 //! nothing can refuse that. A voter therefore also counts as full if those rows do not fit (`replaced_bytes.rs`).
@@ -31,10 +31,13 @@ use quorate_storage::{NodeId, RangeDescriptor, ReplicaRole, Span};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 /// The rows in flight of one commit take at most this fraction (1/n) of the least headroom. Each goes to the log and to
 /// a table.
 const UNCHECKED_HEADROOM_DIVISOR: u64 = 16;
+/// After this time, a check takes the cached replicas of its other ranges, since the commit holds locks meanwhile.
+const MAX_REFRESH_TIME: Duration = Duration::from_millis(500);
 
 /// The writes that a node's disk can still take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -162,6 +165,8 @@ impl Transaction {
     /// Fails if any range has no room for its part of the writes. Call it only if [`Transaction::may_lack_disk_space`].
     #[crate::boxed]
     pub(super) async fn check_disk_space(&self) -> Result<()> {
+        let router = self.client.router();
+        let refresh_until = router.runtime().now() + MAX_REFRESH_TIME;
         let mut rest = Span::all();
         let mut routes = Vec::new();
         while rest.start < rest.end {
@@ -169,10 +174,15 @@ impl Transaction {
                 break;
             };
             check_key(&first)?;
-            let route = self.client.router().locate(&first).await?;
+            let is_user_key = first.first() >= Some(&USER_PREFIX);
+            let route = if is_user_key && router.runtime().now() < refresh_until {
+                router.locate_with_current_replicas(&first).await?
+            } else {
+                router.locate(&first).await?
+            };
             self.check_room_in(&route.descriptor, &mut None)?;
             rest.start.clone_from(&route.descriptor.span.end);
-            if first.first() >= Some(&USER_PREFIX) {
+            if is_user_key {
                 routes.push(route);
             }
         }
@@ -204,9 +214,18 @@ impl Transaction {
         )))
     }
 
+    /// Like [`Transaction::check_room_in`], before a chunk of a large commit for the range that holds `key`.
+    pub(super) async fn check_room_for_chunk(&self, key: &[u8], known_kind: &mut Option<WriteKind>) -> Result<()> {
+        if !self.client.has_full_disk() {
+            return Ok(());
+        }
+        let route = self.client.router().locate_with_current_replicas(key).await?;
+        self.check_room_in(&route.descriptor, known_kind)
+    }
+
     /// Fails if a range has no room for its part of the writes. `known_kind` saves repeated checks from reading those
     /// again.
-    pub(super) fn check_room_in(&self, range: &RangeDescriptor, known_kind: &mut Option<WriteKind>) -> Result<()> {
+    fn check_room_in(&self, range: &RangeDescriptor, known_kind: &mut Option<WriteKind>) -> Result<()> {
         let disks = &self.client.shared.disks;
         if !self.client.has_full_disk() || disks.refusing_voters(range, WriteKind::Put).is_empty() {
             return Ok(());

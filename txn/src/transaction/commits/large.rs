@@ -196,7 +196,7 @@ impl Transaction {
         let reads = std::mem::take(&mut prepare.reads);
         let mut write_kind = None;
         for reservation in reserved {
-            self.check_room_in(&route.descriptor, &mut write_kind).map_err(Err)?;
+            self.check_room_for_chunk(&prepare.part_key, &mut write_kind).await.map_err(Err)?;
             match reservation {
                 Reservation::Keys(keys) => {
                     let reserve = || Request::Reserve(prepare.clone(), keys.clone());
@@ -274,7 +274,7 @@ impl Transaction {
         let (mut writes, mut following) = (next()?.unwrap_or_default(), next()?);
         let mut write_kind = None;
         while let Some(after) = following {
-            self.check_room_in(&route.descriptor, &mut write_kind).map_err(Err)?;
+            self.check_room_for_chunk(&prepare.part_key, &mut write_kind).await.map_err(Err)?;
             let chunk = PrepareRequest { writes: std::mem::replace(&mut writes, after), ..prepare.clone() };
             let spill = || Request::Spill(chunk.clone());
             // Build the next chunk while this one is in flight.
@@ -358,10 +358,8 @@ impl ReservedRowWriter for Transaction {
             let mut next_block = self.row_block_source(span);
             let mut write_kind = None;
             while let Some(rows) = next_block(window.next_block_bytes().min(memory.in_flight_share())).transpose()? {
-                if self.client.has_full_disk() {
-                    // The coordinator has a quorum accept the abort before the client hears of it.
-                    self.check_room_in(&router.locate(part_key).await?.descriptor, &mut write_kind)?;
-                }
+                // The coordinator has a quorum accept the abort before the client hears of it.
+                self.check_room_for_chunk(part_key, &mut write_kind).await?;
                 let (bytes, sent) = (rows.bytes().len(), router.runtime().now());
                 in_flight += bytes;
                 let answer = self.send_rows(part_key, id, rows, recorder);
