@@ -63,6 +63,10 @@ pub(super) fn stretches_of(steps: &[ClockStep], now: u64) -> Vec<Stretch> {
 
     let mut latest_date = u64::MAX;
     for stretch in stretches.iter_mut().rev() {
+        // A correction within the skew proves no error. Kept, it would give a shown time a second, later fit.
+        if stretch.counts_as_right() {
+            stretch.true_offset = stretch.shown_offset;
+        }
         stretch.latest_date = latest_date;
         latest_date = latest_date.min(stretch.start.saturating_add_signed(stretch.true_offset));
     }
