@@ -37,10 +37,11 @@ use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
-/// Once this share of a table's rows has changed through the node since its start, other than by bulk loads, scans are priced as
-/// if no columns were cached. The memtable's rows are not cached, and new versions cut the cached rows into short runs.
+/// Once this share of a table's rows has changed through the node since its start, other than by a first bulk load, scans are priced
+/// as if no columns were cached. Rows of small commits are not cached before a flush. New versions, and further loads whose keys
+/// overlap, cut the cached rows into short runs.
 const MAX_CHANGED_SHARE_OF_CACHED_TABLE: f64 = 0.1;
-/// A commit that adds so many rows to a table usually writes them as sorted blocks, which can be cached before a flush.
+/// A commit by which a table grows by so many rows usually writes them as sorted blocks, which can be cached before a flush.
 const MIN_BULK_LOAD_ROWS: i64 = 10_000;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
 const MAX_SAMPLE_BYTES: u64 = 16 << 20;
@@ -93,8 +94,9 @@ struct TableStatisticsEntry {
     written: RowChangeCounts,
     /// The part of `written` that the statistics include.
     analyzed: RowChangeCounts,
-    /// The rows of `written` that bulk loads have added.
-    bulk_loaded_rows: u64,
+    /// The primary index that was last written through this node, and its changed rows. A bulk load is left out if it
+    /// was the first of these writes since the node's start.
+    changed_since_load: Option<(IndexId, u64)>,
 }
 
 /// The rows that were changed under one primary index.
@@ -159,6 +161,16 @@ impl TableStatisticsEntry {
         self.written.since(self.analyzed)
     }
 
+    /// Counts committed changes in `changed_since_load`.
+    fn add_changes_since_load(&mut self, commit: RowChangeCounts) {
+        let changed = match self.changed_since_load {
+            Some((primary, earlier)) if primary == commit.primary => earlier + commit.changed,
+            _ if commit.growth >= MIN_BULK_LOAD_ROWS => commit.changed - commit.growth.unsigned_abs(),
+            _ => commit.changed,
+        };
+        self.changed_since_load = Some((commit.primary, changed));
+    }
+
     fn change_counts_of(&self, table: &Table) -> RowChangeCounts {
         if self.written.primary == table.primary.id { self.unanalyzed() } else { RowChangeCounts::default() }
     }
@@ -184,8 +196,10 @@ impl StatisticsSource for StatisticsCache {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return false };
         let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
-        let is_written = entry.written.primary == table.primary.id;
-        let changed = if is_written { entry.written.changed.saturating_sub(entry.bulk_loaded_rows) } else { 0 };
+        let changed = match entry.changed_since_load {
+            Some((primary, changed)) if primary == table.primary.id => changed,
+            _ => 0,
+        };
         self.has_column_cache.load(Ordering::Relaxed) && (changed as f64) < MAX_CHANGED_SHARE_OF_CACHED_TABLE * rows
     }
 }
@@ -359,13 +373,9 @@ impl StatisticsCache {
         if entry.written.primary != more.primary {
             entry.written = RowChangeCounts { primary: more.primary, ..RowChangeCounts::default() };
             entry.analyzed = entry.written;
-            entry.bulk_loaded_rows = 0;
         }
         entry.written.changed += more.changed;
         entry.written.growth += more.growth;
-        if more.growth >= MIN_BULK_LOAD_ROWS {
-            entry.bulk_loaded_rows += more.growth.unsigned_abs();
-        }
         let header = entry.header.as_ref().filter(|header| header.primary == more.primary.0);
         let enough = REANALYZE_MIN_CHANGED_ROWS.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
         if entry.unanalyzed().changed >= enough

@@ -18,8 +18,8 @@ pub struct SessionStatistics {
 #[derive(Debug, Default)]
 struct UncommittedChanges {
     written: BTreeMap<TableId, RowChangeCounts>,
-    /// Tables that it has analyzed with rows that are not committed.
-    analyzed: Vec<TableId>,
+    /// Tables that it has analyzed with rows that are not committed, each with the changes that this took out of `written`.
+    analyzed: Vec<(TableId, Option<RowChangeCounts>)>,
 }
 
 impl SessionStatistics {
@@ -42,8 +42,8 @@ impl SessionStatistics {
     pub(crate) fn set_uncommitted_statistics(&self, id: TableId, statistics: TableStatistics, process_id: i32) {
         {
             let mut open = self.open.lock();
-            open.written.remove(&id);
-            open.analyzed.push(id);
+            let included = open.written.remove(&id);
+            open.analyzed.push((id, included));
         }
         let mut state = self.node.state.lock();
         let entry = state.tables.entry(id).or_default();
@@ -61,11 +61,14 @@ impl SessionStatistics {
         }
         let UncommittedChanges { written, analyzed } = std::mem::take(&mut *open);
         drop(open);
-        written
-            .into_iter()
-            .filter(|_| committed)
-            .for_each(|(id, written)| self.node.add_committed_changes(id, written));
-        for id in analyzed {
+        if committed {
+            let included = analyzed.iter().filter_map(|(id, included)| Some((id, included.as_ref()?)));
+            for (id, changes) in included.chain(&written) {
+                self.node.state.lock().tables.entry(*id).or_default().add_changes_since_load(*changes);
+            }
+            written.into_iter().for_each(|(id, written)| self.node.add_committed_changes(id, written));
+        }
+        for (id, _) in analyzed {
             let StatisticsCacheState { tables, due, .. } = &mut *self.node.state.lock();
             let entry = tables.entry(id).or_default();
             entry.private_to = None;

@@ -31,24 +31,25 @@ fn only_cached_columns_make_a_scan_cheap() {
     assert!(!scans_all_rows(&db, "SELECT document FROM few JOIN many USING (id)"), "documents are not cached");
     assert!(!scans_all_rows(&db, &format!("{JOIN} WHERE same(n) > 0")), "a routine takes rows");
 
-    db.batch("UPDATE many SET n = 0 WHERE id % 5 = 0").unwrap();
-    db.batch("ANALYZE many").unwrap();
+    db.batch("BEGIN; UPDATE many SET n = 0 WHERE id % 5 = 0; ANALYZE many; COMMIT").unwrap();
     assert!(!scans_all_rows(&db, JOIN), "new versions lie between the cached rows");
 }
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
-fn a_table_filled_by_small_commits_keeps_its_look_ups() {
+fn a_table_filled_by_several_commits_keeps_its_look_ups() {
     let directory = tempfile::tempdir().unwrap();
     let db = Database::open(directory.path()).unwrap();
     load(&db);
-    db.batch("TRUNCATE many").unwrap();
-    for first in (1..60_000).step_by(500) {
-        db.batch(&format!("INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series({first}, {first} + 499) i"))
-            .unwrap();
+    for commits in [120, 6, 1] {
+        db.batch("TRUNCATE many").unwrap();
+        for first in 1..=commits {
+            let keys = format!("generate_series({first}, 60000, {commits})");
+            db.batch(&format!("INSERT INTO many SELECT i, i % 25, i, '1' FROM {keys} i")).unwrap();
+        }
+        db.batch("ANALYZE many").unwrap();
+        assert_eq!(scans_all_rows(&db, JOIN), commits == 1, "{commits} commits");
     }
-    db.batch("ANALYZE many").unwrap();
-    assert!(!scans_all_rows(&db, JOIN));
 }
 
 #[test]
