@@ -136,10 +136,10 @@ const WITH_POSTGRES: &[Excuse] = &[
     Excuse {
         name: "columns that EXISTS does not read",
         why: "PostgreSQL looks at the select list under EXISTS, whose values are not read, and refuses ungrouped \
-              columns there",
+              columns there. Quorate runs the statement, whose rows may then violate a constraint",
         fits: |it| {
             it.expected.is_error("42803", "subquery uses ungrouped column")
-                && it.actual.state().is_none()
+                && it.actual.state().is_none_or(|state| state.starts_with("23"))
                 && it.sql.contains("EXISTS (SELECT")
         },
     },
