@@ -8,8 +8,8 @@
 
 Embedded statements are counted on their own thread, with their allocations, and beside SQLite's. Those of a server are counted on all of
 its threads, with their share of a commit, and come from pgbench. The scans of `scans.py` are counted for each row, from table files and
-after three earlier runs; `first_scan` is the filtered sum right after a start, and `after_updates` the same with a tenth of the rows updated.
-Needs valgrind, psql and pgbench, and takes about three minutes.
+as the least of three runs after three that warm up; `after_updates` is the filtered sum with a tenth of the rows updated. `first_scan` is
+one filtered sum right after a start. Needs valgrind, psql and pgbench, and takes about three minutes.
 """
 
 import argparse
