@@ -38,8 +38,8 @@ use tokio::sync::Notify;
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
 /// Once this share of a table's rows has changed through the node since its start, other than by a first bulk load, scans are priced
-/// as if no columns were cached. Rows of small commits are not cached before a flush. New versions, and further loads whose keys
-/// overlap, cut the cached rows into short runs.
+/// as if no columns were cached. Rows of small commits are not cached before a flush. New versions cut the cached rows into
+/// short runs. So may a further load, since the counts do not tell whether its keys overlap those of the first.
 const MAX_CHANGED_SHARE_OF_CACHED_TABLE: f64 = 0.1;
 /// A commit by which a table grows by so many rows usually writes them as sorted blocks, which can be cached before a flush.
 const MIN_BULK_LOAD_ROWS: i64 = 10_000;
@@ -94,9 +94,8 @@ struct TableStatisticsEntry {
     written: RowChangeCounts,
     /// The part of `written` that the statistics include.
     analyzed: RowChangeCounts,
-    /// The primary index that was last written through this node, and its changed rows. A bulk load is left out if it
-    /// was the first of these writes since the node's start.
-    changed_since_load: Option<(IndexId, u64)>,
+    /// The changes through this node since its start. The rows of a first bulk load count as growth, but not as changed.
+    since_load: RowChangeCounts,
 }
 
 /// The rows that were changed under one primary index.
@@ -161,14 +160,24 @@ impl TableStatisticsEntry {
         self.written.since(self.analyzed)
     }
 
-    /// Counts committed changes in `changed_since_load`.
+    /// Counts committed changes in `since_load`.
     fn add_changes_since_load(&mut self, commit: RowChangeCounts) {
-        let changed = match self.changed_since_load {
-            Some((primary, earlier)) if primary == commit.primary => earlier + commit.changed,
-            _ if commit.growth >= MIN_BULK_LOAD_ROWS => commit.changed - commit.growth.unsigned_abs(),
-            _ => commit.changed,
-        };
-        self.changed_since_load = Some((commit.primary, changed));
+        if self.since_load.primary != commit.primary {
+            self.since_load = RowChangeCounts { primary: commit.primary, ..RowChangeCounts::default() };
+        }
+        let loaded = if self.is_first_bulk_load(commit) { commit.growth.unsigned_abs() } else { 0 };
+        self.since_load.changed += commit.changed - loaded;
+        self.since_load.growth += commit.growth;
+    }
+
+    /// Whether a commit loads a table that was nearly empty, by the last analysis and by this node's own counts.
+    fn is_first_bulk_load(&self, commit: RowChangeCounts) -> bool {
+        if commit.growth < MIN_BULK_LOAD_ROWS {
+            return false;
+        }
+        let header = self.header.as_ref().filter(|header| header.primary == commit.primary.0);
+        let earlier_rows = header.map_or(0.0, |header| header.rows).max(self.since_load.growth as f64);
+        earlier_rows < MAX_CHANGED_SHARE_OF_CACHED_TABLE * commit.growth as f64
     }
 
     fn change_counts_of(&self, table: &Table) -> RowChangeCounts {
@@ -196,10 +205,7 @@ impl StatisticsSource for StatisticsCache {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return false };
         let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
-        let changed = match entry.changed_since_load {
-            Some((primary, changed)) if primary == table.primary.id => changed,
-            _ => 0,
-        };
+        let changed = if entry.since_load.primary == table.primary.id { entry.since_load.changed } else { 0 };
         self.has_column_cache.load(Ordering::Relaxed) && (changed as f64) < MAX_CHANGED_SHARE_OF_CACHED_TABLE * rows
     }
 }
@@ -370,6 +376,9 @@ impl StatisticsCache {
     fn add_committed_changes(&self, id: TableId, more: RowChangeCounts) {
         let StatisticsCacheState { tables, due, .. } = &mut *self.state.lock();
         let entry = tables.entry(id).or_default();
+        if more.changed > 0 {
+            entry.add_changes_since_load(more);
+        }
         if entry.written.primary != more.primary {
             entry.written = RowChangeCounts { primary: more.primary, ..RowChangeCounts::default() };
             entry.analyzed = entry.written;

@@ -18,8 +18,15 @@ pub struct SessionStatistics {
 #[derive(Debug, Default)]
 struct UncommittedChanges {
     written: BTreeMap<TableId, RowChangeCounts>,
-    /// Tables that it has analyzed with rows that are not committed, each with the changes that this took out of `written`.
-    analyzed: Vec<(TableId, Option<RowChangeCounts>)>,
+    analyzed: Vec<UncommittedAnalysis>,
+}
+
+/// An analysis of a table with rows that are not committed.
+#[derive(Debug)]
+struct UncommittedAnalysis {
+    table: TableId,
+    /// The transaction's changes that the statistics include. They no longer count as written.
+    included: Option<RowChangeCounts>,
 }
 
 impl SessionStatistics {
@@ -43,7 +50,7 @@ impl SessionStatistics {
         {
             let mut open = self.open.lock();
             let included = open.written.remove(&id);
-            open.analyzed.push((id, included));
+            open.analyzed.push(UncommittedAnalysis { table: id, included });
         }
         let mut state = self.node.state.lock();
         let entry = state.tables.entry(id).or_default();
@@ -62,18 +69,17 @@ impl SessionStatistics {
         let UncommittedChanges { written, analyzed } = std::mem::take(&mut *open);
         drop(open);
         if committed {
-            let included = analyzed.iter().filter_map(|(id, included)| Some((id, included.as_ref()?)));
-            for (id, changes) in included.chain(&written) {
-                self.node.state.lock().tables.entry(*id).or_default().add_changes_since_load(*changes);
-            }
             written.into_iter().for_each(|(id, written)| self.node.add_committed_changes(id, written));
         }
-        for (id, _) in analyzed {
+        for UncommittedAnalysis { table, included } in analyzed {
             let StatisticsCacheState { tables, due, .. } = &mut *self.node.state.lock();
-            let entry = tables.entry(id).or_default();
+            let entry = tables.entry(table).or_default();
             entry.private_to = None;
             if committed {
-                due.insert(id, AnalyzeReason::Changed);
+                if let Some(changes) = included {
+                    entry.add_changes_since_load(changes);
+                }
+                due.insert(table, AnalyzeReason::Changed);
                 self.node.work.notify_one();
             } else {
                 self.node.replace(entry, None);

@@ -54,6 +54,27 @@ fn a_table_filled_by_several_commits_keeps_its_look_ups() {
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
+fn only_the_load_of_a_nearly_empty_table_counts_as_the_first() {
+    let directory = tempfile::tempdir().unwrap();
+    let db = Database::open(directory.path()).unwrap();
+    load(&db);
+    db.batch("TRUNCATE many").unwrap();
+    db.batch("INSERT INTO many VALUES (0, 0, 0, '1')").unwrap();
+    db.batch("INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series(1, 120000, 2) i").unwrap();
+    db.batch("ANALYZE many").unwrap();
+    assert!(scans_all_rows(&db, JOIN), "one row came before the load");
+
+    // After a restart, only the stored statistics tell of the earlier rows.
+    db.close().unwrap();
+    let db = Database::open(directory.path()).unwrap();
+    assert!(scans_all_rows(&db, JOIN));
+    db.batch("INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series(2, 30000, 2) i").unwrap();
+    db.batch("ANALYZE many").unwrap();
+    assert!(!scans_all_rows(&db, JOIN), "a second load");
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_database_in_memory_keeps_its_look_ups() {
     let db = Database::in_memory().unwrap();
     load(&db);
