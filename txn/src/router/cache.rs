@@ -34,8 +34,14 @@ pub struct Route {
 
 impl Route {
     fn new(descriptor: RangeDescriptor) -> Route {
-        let (leader, trouble, next_refresh, users, copy) = Default::default();
-        Route { descriptor, leader, trouble, next_refresh, users, copy }
+        Route {
+            descriptor,
+            leader: AtomicU64::default(),
+            trouble: Mutex::default(),
+            next_refresh: Mutex::default(),
+            users: RangeSessionBitmaps::default(),
+            copy: Mutex::default(),
+        }
     }
 
     /// The leader, as far as known.

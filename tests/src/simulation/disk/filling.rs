@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 const DATABASE: &str = "filler";
 const DISK_FULL: &str = "53100";
-/// The messages of a node whose own write has failed. A minority may run out of space, and `full-disk` strikes any node.
+/// The messages of a node whose own write has failed. They are excused, since a minority may run out of space, and
+/// `full-disk` strikes any node.
 const FAILED_STORE: [&str; 2] = ["disk full on the log", "disk full on the state"];
 /// The size of a disk. A node's reserve is a tenth of it.
 const CAPACITY_BYTES: u64 = 40 << 20;

@@ -63,7 +63,8 @@ pub(super) fn stretches_of(steps: &[ClockStep], now: u64) -> Vec<Stretch> {
 
     let mut latest_date = u64::MAX;
     for stretch in stretches.iter_mut().rev() {
-        // A correction within the skew proves no error. Kept, it would give a shown time a second, later fit.
+        // A clock within the skew counts as right. With a separate true offset, each shown time would match twice, and
+        // the later match would win.
         if stretch.counts_as_right() {
             stretch.true_offset = stretch.shown_offset;
         }

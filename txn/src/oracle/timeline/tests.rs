@@ -119,7 +119,8 @@ fn a_leader_with_a_wrong_clock_spoils_only_its_own_times() {
 fn a_correction_within_the_skew_moves_no_shown_time() {
     // The clock is right from 1014 to 1030, after an outage of four seconds.
     let line = Seconds::new(&[(Takeover, 1010, 1804), (Jump, 1014, 4), (Jump, 1030, -4)], 1032);
-    assert_eq!((line.at(1022), line.date(1018)), (Ok(1018), 1022));
+    assert_eq!(line.at(1022), Ok(1018));
+    assert_eq!(line.date(1018), 1022);
 }
 
 #[test]
