@@ -20,11 +20,11 @@ use super::scan::{self, VersionedWrite};
 use super::table;
 use crate::sorted::{MergeIter, MergeSource, SortedBlock};
 use crate::{Error, Keyspace, Span};
-use bytes::Bytes;
+use bytes::{Buf, Bytes, BytesMut};
 use crossbeam_skiplist::SkipMap;
 use parking_lot::Mutex;
 use smallvec::SmallVec;
-use std::ops::{Bound, Range, RangeBounds};
+use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -327,13 +327,14 @@ impl Memtable {
         reverse: bool,
         batch: u64,
         most: usize,
-    ) -> (Vec<SkipListEntry>, Vec<u8>) {
+    ) -> (Vec<SkipListEntry>, BytesMut) {
         // Not `SkipMap::range`: in 0.1.3 it keeps a reference to each entry that it passes, so that removed ones are never freed.
         let map = &self.maps[keyspace as usize];
         let first = if reverse { map.upper_bound(bounds.1) } else { map.lower_bound(bounds.0) };
         let entries = std::iter::successors(first, |entry| if reverse { entry.prev() } else { entry.next() });
         let inside = entries.take_while(|entry| RangeBounds::<[u8]>::contains(&bounds, &entry.key()[..]));
-        let (mut found, mut keys) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut keys = BytesMut::new();
         for entry in inside {
             let versions = entry.value().lock();
             let Some(version) = versions.kept.iter().rev().find(|version| version.batch <= batch) else { continue };
@@ -343,7 +344,7 @@ impl Memtable {
                 found.reserve(most);
                 keys.reserve(most * entry.key().len().min(INLINE_KEY_BYTES));
             }
-            found.push((keys.len()..keys.len() + entry.key().len(), written));
+            found.push((entry.key().len(), written));
             keys.extend_from_slice(entry.key());
             if found.len() == most {
                 break;
@@ -353,21 +354,21 @@ impl Memtable {
     }
 }
 
-/// An entry of the skip list, with the position of its key in a buffer.
-type SkipListEntry = (Range<usize>, VersionedWrite);
+/// An entry of the skip list, with the length of its key.
+type SkipListEntry = (usize, VersionedWrite);
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// The entries of a span as of a batch that a view holds open, in steps that grow.
 pub(super) struct MemtableIter {
     memtable: Arc<Memtable>,
     keyspace: Keyspace,
-    low: Bound<Vec<u8>>,
-    high: Bound<Vec<u8>>,
+    low: Bound<MemtableKey>,
+    high: Bound<MemtableKey>,
     reverse: bool,
     batch: u64,
     ready: std::vec::IntoIter<SkipListEntry>,
-    /// The keys of the current step.
-    keys: Bytes,
+    /// The keys of `ready`, one after the other.
+    keys: BytesMut,
     step: usize,
     done: bool,
 }
@@ -375,17 +376,15 @@ pub(super) struct MemtableIter {
 impl MemtableIter {
     /// `span` is not empty.
     fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> MemtableIter {
-        let (low, high) = (Bound::Included(span.start.clone()), Bound::Excluded(span.end.clone()));
-        let (ready, keys) = (Vec::new().into_iter(), Bytes::new());
         MemtableIter {
             memtable,
             keyspace,
-            low,
-            high,
+            low: Bound::Included(MemtableKey::from_slice(&span.start)),
+            high: Bound::Excluded(MemtableKey::from_slice(&span.end)),
             reverse,
             batch,
-            ready,
-            keys,
+            ready: Vec::new().into_iter(),
+            keys: BytesMut::new(),
             step: FIRST_SCAN_BATCH_ENTRIES,
             done: false,
         }
@@ -393,24 +392,30 @@ impl MemtableIter {
 
     /// Skips the entries below `key` in an ascending walk.
     pub(super) fn skip_to(&mut self, key: &[u8]) {
-        while self.ready.as_slice().first().is_some_and(|(next, _)| self.keys[next.clone()] < *key) {
+        while let Some(&(key_len, _)) = self.ready.as_slice().first()
+            && self.keys[..key_len] < *key
+        {
             self.ready.next();
+            self.keys.advance(key_len);
         }
         if self.ready.len() == 0 && !self.done {
-            (self.low, self.step) = (Bound::Included(key.to_vec()), FIRST_SCAN_BATCH_ENTRIES);
+            self.low = Bound::Included(MemtableKey::from_slice(key));
+            self.step = FIRST_SCAN_BATCH_ENTRIES;
         }
     }
 
     /// Like [`Iterator::next`], into the entry of a lane; `false` at the end.
     pub(super) fn advance(&mut self, entry: &mut MergeInputEntry) -> bool {
-        let Some((key, VersionedWrite { batch, value })) = self.next_entry() else { return false };
-        self.keys[key].clone_into(&mut entry.key);
+        let Some((key_len, VersionedWrite { batch, value })) = self.next_entry() else { return false };
+        self.keys[..key_len].clone_into(&mut entry.key);
+        self.keys.advance(key_len);
         entry.batch = batch;
         entry.value = value.as_ref().map(|value| 0..value.len());
         entry.block = value.unwrap_or_default();
         true
     }
 
+    /// The caller takes the entry's key from the front of `keys`.
     #[inline]
     fn next_entry(&mut self) -> Option<SkipListEntry> {
         if self.ready.len() == 0 && !self.done {
@@ -420,15 +425,16 @@ impl MemtableIter {
     }
 
     fn refill(&mut self) {
-        let bounds = (self.low.as_ref().map(Vec::as_slice), self.high.as_ref().map(Vec::as_slice));
+        let bounds = (self.low.as_ref().map(MemtableKey::as_slice), self.high.as_ref().map(MemtableKey::as_slice));
         let (found, keys) = self.memtable.read(self.keyspace, bounds, self.reverse, self.batch, self.step);
         self.done = found.len() < self.step;
         self.step = (self.step * 4).min(MAX_SCAN_BATCH_ENTRIES);
-        if let Some((last, _)) = found.last().filter(|_| !self.done) {
+        if let Some((key_len, _)) = found.last().filter(|_| !self.done) {
             let bound = if self.reverse { &mut self.high } else { &mut self.low };
-            *bound = Bound::Excluded(keys[last.clone()].to_vec());
+            *bound = Bound::Excluded(MemtableKey::from_slice(&keys[keys.len() - key_len..]));
         }
-        (self.ready, self.keys) = (found.into_iter(), keys.into());
+        self.ready = found.into_iter();
+        self.keys = keys;
     }
 }
 
@@ -436,7 +442,7 @@ impl Iterator for MemtableIter {
     type Item = Result<(Bytes, VersionedWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.next_entry().map(|(key, written)| Ok((self.keys.slice(key), written)))
+        self.next_entry().map(|(key_len, written)| Ok((self.keys.split_to(key_len).freeze(), written)))
     }
 }
 
