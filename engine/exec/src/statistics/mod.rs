@@ -4,7 +4,7 @@
 //!   session_changes.rs   the rows that a session has changed; they count when it commits
 //!   refresh.rs   the node's background work: loads, and analyses of tables that have changed by a tenth
 //!   sample.rs    rows chosen at random        summary.rs   their statistics
-//!   store.rs     the stored records
+//!   store.rs     the stored records           cached_columns.rs   whether a scan may count on cached columns
 //! ```
 //! A node loads the statistics of a table when a plan first asks for them. A node that stores new ones notifies the
 //! others. A node that plans also polls now and then, in case it has missed a notification. Beyond its limit of
@@ -13,6 +13,7 @@
 //! Invariant: statistics abort no transaction: their reads enter no read set, and no plan relies on their records.
 //! Invariant: planning reads only memory.
 
+mod cached_columns;
 mod refresh;
 pub(crate) mod sample;
 mod session_changes;
@@ -23,6 +24,7 @@ pub use refresh::StatisticsRefresher;
 pub use session_changes::SessionStatistics;
 pub(crate) use store::StatisticsHeader;
 
+use cached_columns::ChangesSinceStart;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use quorate_planner::catalog::{IndexId, Table, TableId};
@@ -37,12 +39,6 @@ use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
 const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
-/// Once this share of a table's rows has changed through the node since its start, other than by a first bulk load, scans are priced
-/// as if no columns were cached. Rows of small commits are not cached before a flush. New versions cut the cached rows into
-/// short runs. So may a further load, since the counts do not tell whether its keys overlap those of the first.
-const MAX_CHANGED_SHARE_OF_CACHED_TABLE: f64 = 0.1;
-/// A commit by which a table grows by so many rows usually writes them as sorted blocks, which can be cached before a flush.
-const MIN_BULK_LOAD_ROWS: i64 = 10_000;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
 const MAX_SAMPLE_BYTES: u64 = 16 << 20;
 
@@ -94,8 +90,7 @@ struct TableStatisticsEntry {
     written: RowChangeCounts,
     /// The part of `written` that the statistics include.
     analyzed: RowChangeCounts,
-    /// The changes through this node since its start. The rows of a first bulk load count as growth, but not as changed.
-    since_load: RowChangeCounts,
+    since_start: ChangesSinceStart,
 }
 
 /// The rows that were changed under one primary index.
@@ -160,26 +155,6 @@ impl TableStatisticsEntry {
         self.written.since(self.analyzed)
     }
 
-    /// Counts committed changes in `since_load`.
-    fn add_changes_since_load(&mut self, commit: RowChangeCounts) {
-        if self.since_load.primary != commit.primary {
-            self.since_load = RowChangeCounts { primary: commit.primary, ..RowChangeCounts::default() };
-        }
-        let loaded = if self.is_first_bulk_load(commit) { commit.growth.unsigned_abs() } else { 0 };
-        self.since_load.changed += commit.changed - loaded;
-        self.since_load.growth += commit.growth;
-    }
-
-    /// Whether a commit loads a table that was nearly empty, by the last analysis and by this node's own counts.
-    fn is_first_bulk_load(&self, commit: RowChangeCounts) -> bool {
-        if commit.growth < MIN_BULK_LOAD_ROWS {
-            return false;
-        }
-        let header = self.header.as_ref().filter(|header| header.primary == commit.primary.0);
-        let earlier_rows = header.map_or(0.0, |header| header.rows).max(self.since_load.growth as f64);
-        earlier_rows < MAX_CHANGED_SHARE_OF_CACHED_TABLE * commit.growth as f64
-    }
-
     fn change_counts_of(&self, table: &Table) -> RowChangeCounts {
         if self.written.primary == table.primary.id { self.unanalyzed() } else { RowChangeCounts::default() }
     }
@@ -205,8 +180,7 @@ impl StatisticsSource for StatisticsCache {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return false };
         let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
-        let changed = if entry.since_load.primary == table.primary.id { entry.since_load.changed } else { 0 };
-        self.has_column_cache.load(Ordering::Relaxed) && (changed as f64) < MAX_CHANGED_SHARE_OF_CACHED_TABLE * rows
+        self.has_column_cache.load(Ordering::Relaxed) && entry.since_start.leave_columns_cached(table.primary.id, rows)
     }
 }
 
@@ -377,7 +351,7 @@ impl StatisticsCache {
         let StatisticsCacheState { tables, due, .. } = &mut *self.state.lock();
         let entry = tables.entry(id).or_default();
         if more.changed > 0 {
-            entry.add_changes_since_load(more);
+            entry.since_start.add(more);
         }
         if entry.written.primary != more.primary {
             entry.written = RowChangeCounts { primary: more.primary, ..RowChangeCounts::default() };

@@ -69,16 +69,19 @@ impl SessionStatistics {
         let UncommittedChanges { written, analyzed } = std::mem::take(&mut *open);
         drop(open);
         if committed {
+            // In the order of the changes, since a TRUNCATE between them resets the counts.
+            for UncommittedAnalysis { table, included } in &analyzed {
+                if let Some(changes) = included {
+                    self.node.state.lock().tables.entry(*table).or_default().since_start.add(*changes);
+                }
+            }
             written.into_iter().for_each(|(id, written)| self.node.add_committed_changes(id, written));
         }
-        for UncommittedAnalysis { table, included } in analyzed {
+        for UncommittedAnalysis { table, .. } in analyzed {
             let StatisticsCacheState { tables, due, .. } = &mut *self.node.state.lock();
             let entry = tables.entry(table).or_default();
             entry.private_to = None;
             if committed {
-                if let Some(changes) = included {
-                    entry.add_changes_since_load(changes);
-                }
                 due.insert(table, AnalyzeReason::Changed);
                 self.node.work.notify_one();
             } else {

@@ -54,7 +54,7 @@ fn a_table_filled_by_several_commits_keeps_its_look_ups() {
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
-fn only_the_load_of_a_nearly_empty_table_counts_as_the_first() {
+fn only_a_load_of_most_rows_leaves_a_scan_cheap() {
     let directory = tempfile::tempdir().unwrap();
     let db = Database::open(directory.path()).unwrap();
     load(&db);
@@ -64,13 +64,30 @@ fn only_the_load_of_a_nearly_empty_table_counts_as_the_first() {
     db.batch("ANALYZE many").unwrap();
     assert!(scans_all_rows(&db, JOIN), "one row came before the load");
 
-    // After a restart, only the stored statistics tell of the earlier rows.
+    // After a restart, only the stored statistics tell of the earlier rows, and the load comes before they are read.
     db.close().unwrap();
     let db = Database::open(directory.path()).unwrap();
-    assert!(scans_all_rows(&db, JOIN));
     db.batch("INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series(2, 30000, 2) i").unwrap();
     db.batch("ANALYZE many").unwrap();
     assert!(!scans_all_rows(&db, JOIN), "a second load");
+
+    db.close().unwrap();
+    let db = Database::open(directory.path()).unwrap();
+    assert!(scans_all_rows(&db, JOIN), "nothing has changed since the start");
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn changes_after_a_truncate_count_in_a_block_that_has_analyzed() {
+    let directory = tempfile::tempdir().unwrap();
+    let db = Database::open(directory.path()).unwrap();
+    load(&db);
+    let block = "BEGIN; INSERT INTO many VALUES (0, 0, 0, '1'); ANALYZE many; TRUNCATE many;
+        INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series(1, 60000) i;
+        UPDATE many SET n = 0 WHERE id % 5 = 0; COMMIT";
+    db.batch(block).unwrap();
+    db.batch("ANALYZE many").unwrap();
+    assert!(!scans_all_rows(&db, JOIN));
 }
 
 #[test]

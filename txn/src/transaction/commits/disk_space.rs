@@ -36,7 +36,7 @@ use std::time::Duration;
 /// The rows in flight of one commit take at most this fraction (1/n) of the least headroom. Each goes to the log and to
 /// a table.
 const UNCHECKED_HEADROOM_DIVISOR: u64 = 16;
-/// After this time, a check stops asking the directory and uses the cached replicas, since the commit holds locks.
+/// After this time, a check stops refreshing the cached replicas, since the commit holds locks.
 const MAX_REFRESH_TIME: Duration = Duration::from_millis(500);
 
 /// The writes that a node's disk can still take.
