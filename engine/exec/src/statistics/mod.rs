@@ -179,8 +179,9 @@ impl StatisticsSource for StatisticsCache {
     fn expects_cached_columns(&self, table: &Table) -> bool {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return false };
-        let rows = entry.statistics_of(table).map_or(0.0, |statistics| statistics.rows);
-        self.has_column_cache.load(Ordering::Relaxed) && entry.since_start.leave_columns_cached(table.primary.id, rows)
+        let Some(statistics) = entry.statistics_of(table) else { return false };
+        let rows = statistics.rows + entry.change_counts_of(table).growth as f64;
+        self.has_column_cache.load(Ordering::Relaxed) && entry.since_start.expect_cached_columns(table.primary.id, rows)
     }
 }
 

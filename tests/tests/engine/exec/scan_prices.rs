@@ -74,6 +74,11 @@ fn only_a_load_of_most_rows_leaves_a_scan_cheap() {
     db.close().unwrap();
     let db = Database::open(directory.path()).unwrap();
     assert!(scans_all_rows(&db, JOIN), "nothing has changed since the start");
+
+    // As many rows as the statistics know of are still only half of the table.
+    db.batch("INSERT INTO few SELECT i * 40 FROM generate_series(1501, 3750) i; ANALYZE few").unwrap();
+    db.batch("INSERT INTO many SELECT i, i % 25, i, '1' FROM generate_series(120001, 195000) i").unwrap();
+    assert!(!scans_all_rows(&db, JOIN), "a second load that is not analyzed yet");
 }
 
 #[test]
