@@ -73,11 +73,18 @@ pub(super) struct LockQueue {
     pub waiters: Vec<LockWaiter>,
     /// Whether a request also waits for those ahead of it.
     is_fair: bool,
+    /// Whether a deletion has passed the lock of an inserter, which has to read the key again.
+    pub has_passed_deletion: bool,
 }
 
 impl LockQueue {
     pub fn of(key: &[u8]) -> LockQueue {
-        LockQueue { holders: SmallVec::new(), waiters: Vec::new(), is_fair: !super::is_table_key(key) }
+        LockQueue {
+            holders: SmallVec::new(),
+            waiters: Vec::new(),
+            is_fair: !super::is_table_key(key),
+            has_passed_deletion: false,
+        }
     }
 
     pub fn is_empty(&self) -> bool {

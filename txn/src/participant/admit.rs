@@ -494,6 +494,8 @@ impl ParticipantState {
     /// Latches the records of `prepare`, and notes its writes. Returns the latch for their keys.
     fn latch_record(&mut self, prepare: &PrepareRequest, record: &[u8], at: TxnId) -> Latch {
         self.write_rate.record_write();
+        let deletions = prepare.writes.iter().filter(|write| write.value.is_none());
+        self.locks.note_deletions(deletions.map(|write| write.key.as_slice()), prepare.meta.start);
         let latch = Latch { attempt: prepare.meta.attempt, at, claim: false };
         for record in [Some(record.to_vec()), superseded_latch(prepare)].into_iter().flatten() {
             self.latches.take(record, latch);

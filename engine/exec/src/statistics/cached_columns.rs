@@ -9,8 +9,8 @@ use quorate_planner::catalog::IndexId;
 
 /// Once this share of a table's rows has changed other than by its bulk load, scans are priced as if no columns were cached.
 const MAX_CHANGED_SHARE: f64 = 0.1;
-/// A load of at least this share of a table's rows counts as that of the whole table. It is well below 1, since the rows of a large table
-/// are estimated.
+/// A load of at least this share of a table's rows counts as that of the whole table. It is well below 1, since the rows
+/// of a large table are estimated.
 const MIN_LOADED_SHARE: f64 = 0.75;
 /// A commit by which a table grows by so many rows usually writes them as sorted blocks, which can be cached before a flush.
 const MIN_BULK_LOAD_ROWS: i64 = 10_000;

@@ -74,6 +74,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: BugDetector::Test("the_deleter_of_a_parent_minds_only_its_own_children"),
     },
     Mutation {
+        name: "passed-deletion-unseen",
+        what: "an inserter misses a deletion that passed its lock and was applied before the lock was confirmed",
+        finder: BugDetector::Test("passed_deletion_unseen"),
+    },
+    Mutation {
         name: "grant-unchecked",
         what: "a lock is told that was lost while its request waited",
         finder: BugDetector::Test("a_lock_that_came_and_went_is_not_told"),

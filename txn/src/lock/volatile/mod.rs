@@ -163,8 +163,7 @@ impl LockTable {
     /// Whether another transaction than `own` has locked `key` against writers, and `own` has not locked it. An inserter that is
     /// about to find the key taken does not stop its deletion.
     pub fn blocks_writer(&self, key: &[u8], own: TxnAge, is_deletion: bool) -> bool {
-        // A transaction that is alone in the range need not search its own locks.
-        if self.attempts.values().all(|known| known.owner.start == own) {
+        if self.is_alone(own) {
             return false;
         }
         let Some(entry) = self.keys.get(key) else { return false };
@@ -174,12 +173,32 @@ impl LockTable {
         !entry.holders.iter().any(|hold| hold.owner.start == own) && entry.holders.iter().any(|hold| stops(hold.lock))
     }
 
+    /// Whether no other transaction has locks here. Then a writer need not search its own.
+    fn is_alone(&self, own: TxnAge) -> bool {
+        self.attempts.values().all(|known| known.owner.start == own)
+    }
+
+    /// Notes the admitted deletions of `own` at the locks of the inserters that they pass.
+    pub fn note_deletions<'k>(&mut self, keys: impl Iterator<Item = &'k [u8]>, own: TxnAge) {
+        if self.is_alone(own) {
+            return;
+        }
+        for key in keys {
+            if let Some(entry) = self.keys.get_mut(key) {
+                let is_passed = |hold: &QueuedLock| hold.lock.terms.keep == LockRetention::Absent;
+                entry.has_passed_deletion |= entry.holders.iter().any(is_passed);
+            }
+        }
+    }
+
     /// Notes that an inserter has found `key` free. Its lock now stops deletions too, as of a row that their own transaction made.
-    pub fn note_key_found_absent(&mut self, key: &[u8], attempt: Attempt) {
-        let holders = self.keys.get_mut(key).into_iter().flat_map(|entry| &mut entry.holders);
-        for hold in holders.filter(|hold| hold.owner.attempt == attempt) {
+    /// Returns whether one has passed it before.
+    pub fn note_key_found_absent(&mut self, key: &[u8], attempt: Attempt) -> bool {
+        let Some(entry) = self.keys.get_mut(key) else { return false };
+        for hold in entry.holders.iter_mut().filter(|hold| hold.owner.attempt == attempt) {
             hold.lock.terms.keep = LockRetention::All;
         }
+        std::mem::take(&mut entry.has_passed_deletion)
     }
 
     /// The locks on the keys of `span`, with the transactions that hold them.

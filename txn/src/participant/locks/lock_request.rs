@@ -54,8 +54,10 @@ impl LockRequest {
 
     /// Confirms an inserter's lock on a key that is free. False if a deletion has passed it since the key was read.
     pub(in crate::participant) fn confirm_absent_key_lock(&self, state: &mut ParticipantState, key: &[u8]) -> bool {
-        state.locks.note_key_found_absent(key, self.meta.attempt);
-        !state.latches.is_held(key)
+        // The latch alone does not tell: while this thread was preempted, the deletion may have been applied.
+        let was_passed =
+            state.locks.note_key_found_absent(key, self.meta.attempt) && !planted("passed-deletion-unseen");
+        !was_passed && !state.latches.is_held(key)
     }
 
     /// Gives up the locks that this request has taken on some keys.

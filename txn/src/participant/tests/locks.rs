@@ -1,8 +1,10 @@
 //! Volatile locks, as requests see them.
 
 use super::world::*;
-use crate::api::{LockMode, LockWait, Read, ReadResult, Reply, Request, TxnMeta};
+use crate::api::{LockMode, LockOptions, LockRetention, LockWait, Read, ReadResult, Reply, Request, TxnMeta};
 use crate::deadlock::DeadlockVictim;
+use crate::lock::LockSpec;
+use crate::participant::LockRequest;
 use quorate_storage::Span;
 
 fn lock(meta: TxnMeta, key: u8, wait: LockWait) -> Request {
@@ -39,6 +41,34 @@ async fn whoever_waited_goes_on_with_the_newest_value() {
     committed(world.ask(LEFT, Request::CommitOne(txn)).await);
     assert_eq!(world.commit_id().0, last + 1, "nothing is drawn for nobody");
     assert_eq!(world.ask(LEFT, lock(fourth, 0x21, LockWait::Wait)).await, rows(Some("c"), Some(committed_at)));
+}
+
+/// A request does not yield between its lock and the confirmation, so the test takes its steps one by one.
+#[tokio::test(start_paused = true)]
+pub(super) async fn an_inserter_reads_again_after_a_deletion_has_passed_its_lock() {
+    let world = World::new(1).await;
+    world.put(LEFT, 0x20, "a").await;
+    world.delete(LEFT, 0x20).await;
+    let leader = world.leader(LEFT).await;
+    let terms = LockOptions { keep: LockRetention::Absent, ..LockOptions::DEFAULT_OPTIONS };
+    let lock = LockSpec { mode: LockMode::NoKeyUpdate, terms };
+    let lock_key = |counter, key: &[u8]| {
+        let meta = world.begin(counter);
+        let mut request = LockRequest::new(meta, lock, 1, None);
+        let mut state = leader.state.lock();
+        assert!(state.locks.try_request(key, meta.owner(), lock, 1));
+        assert!(request.on_key_locked(&mut state, key).is_ok());
+        request
+    };
+
+    let passed = lock_key(1, &[0x20]);
+    world.delete(LEFT, 0x20).await;
+    assert!(!passed.confirm_absent_key_lock(&mut leader.state.lock(), &[0x20]), "the deletion is already applied");
+    assert!(passed.confirm_absent_key_lock(&mut leader.state.lock(), &[0x20]), "the second read holds");
+
+    let undisturbed = lock_key(2, &[0x21]);
+    world.delete(LEFT, 0x22).await;
+    assert!(undisturbed.confirm_absent_key_lock(&mut leader.state.lock(), &[0x21]), "another key was deleted");
 }
 
 #[tokio::test(start_paused = true)]

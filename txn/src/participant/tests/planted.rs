@@ -57,6 +57,11 @@ fn read_unconfirmed() {
 }
 
 #[test]
+fn passed_deletion_unseen() {
+    assert_bug_detected("passed-deletion-unseen", locks::an_inserter_reads_again_after_a_deletion_has_passed_its_lock);
+}
+
+#[test]
 fn grant_unchecked() {
     assert_bug_detected("grant-unchecked", locks::a_lock_that_came_and_went_is_not_told);
 }
