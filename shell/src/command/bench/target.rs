@@ -21,8 +21,8 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio::time::{Instant, timeout};
 
-/// Time limit for the command's own nodes to replicate all ranges.
-const REPLICATION_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit for the command's own nodes to replicate all ranges. New members of a kept cluster copy all of its warehouses.
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// Time limit for the nodes of this process to stop after an interrupt. Their data is safe without that.
 const HURRIED_STOP_TIMEOUT: Duration = Duration::from_millis(400);
 /// The most attempts to remove a directory in which a node that is still stopping makes files.
