@@ -3,6 +3,8 @@
 //! Rows of small commits are not cached before a flush, and new versions cut the cached rows into short runs. A second bulk
 //! load may too, since the counts do not tell whether its keys overlap those of the first. A load that brought most rows of
 //! the table does no such harm. That is judged when a plan asks, since a commit may precede the loading of the statistics.
+//!
+//! Invariant: the answer changes only the price of a plan, never its rows.
 
 use super::RowChangeCounts;
 use quorate_planner::catalog::IndexId;
