@@ -7,7 +7,7 @@ import os
 import shutil
 import signal
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Self
@@ -69,10 +69,11 @@ class Postgres(Server):
         self.stop(signal.SIGQUIT)
         shutil.rmtree(self.folder)
 
-    def start(self) -> Self:
+    def start(self, under: Sequence[str] = ()) -> Self:
+        """`under` is a command that runs it."""
         options = [f"--{name}={value}" for name, value in self.settings.items()]
         with self.log.open("ab") as log:
-            self.process = subprocess.Popen([*AS_POSTGRES, str(tool("postgres")), "-D", str(self.data), *options], stdout=log, stderr=log)
+            self.process = subprocess.Popen([*AS_POSTGRES, *under, str(tool("postgres")), "-D", str(self.data), *options], stdout=log, stderr=log)
         self.wait_for(pause=0.02)
         return self
 

@@ -5,11 +5,13 @@
     cargo build --release -p quorate-cli -p quorate-bench --features embedded --bin embedded
     benches/counts/main.py target/release/quorate target/release/embedded
     benches/counts/main.py target/release/quorate --only scans
+    benches/counts/main.py target/release/quorate --only lookups --postgres --match '_100$'
 
 Embedded statements are counted on their own thread, with their allocations, and beside SQLite's. Those of a server are counted on all of
 its threads, with their share of a commit, and come from pgbench. The scans of `scans.py` are counted for each row, from table files and
 as the least of three runs after three that warm up; `after_updates` is the filtered sum with a tenth of the rows updated. `first_scan` is
-one filtered sum right after a start. Needs valgrind, psql and pgbench, and takes about three minutes.
+one filtered sum right after a start. The statements of `lookups.py` and `writes.py` are counted for each row too, from table files; a
+write is counted until the node is idle. Needs valgrind, psql and pgbench, and takes about six minutes.
 """
 
 import argparse
@@ -19,23 +21,32 @@ import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+import time
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
+import lookups
 import scans
+import writes
 from measure import emit
-from nodes import PORT, Cluster
+from nodes import PORT, Cluster, process_cpu, wait_until
+from postgres import Postgres
+from wire import Connection, rows
 
 RECORD = Path(__file__).with_name("record.txt")
 TOLERANCE = 1.05
 ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign"}
 PSQL = "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1"
-PARTS = "embedded", "statements", "scans"
+PARTS = "embedded", "statements", "scans", "lookups", "writes"
 WARM_UP_SCANS = 3
 COUNTED_SCANS = 3
+# A node is idle once it uses less than this share of a core for so many seconds.
+IDLE_SHARE = 0.04
+IDLE_SECONDS = 0.5
 
 ROWS = 8000
 # The steps of `benches/embedded/main.rs` that run on one thread, by their numbers, with the operations in each.
@@ -93,6 +104,7 @@ class Count(NamedTuple):
     instructions: float
     allocations: float | None = None
     sqlite: float | None = None
+    postgres: float | None = None
 
 
 def read_profile(path: Path) -> tuple[int, int]:
@@ -125,7 +137,7 @@ class Server:
         self.folder, self.dumps = folder, 0
         node = cluster[1].launch(under=[*callgrind(folder / "server"), "--instr-atstart=no"])
         node.wait_for()
-        self.process = node.process
+        self.node, self.process = node, node.process
         self.environment = os.environ | {"PGHOST": "127.0.0.1", "PGPORT": str(node.port), "PGUSER": node.user}
         self.environment |= {"PGDATABASE": "postgres", "PGSSLMODE": "disable"}
         # Writes would set off an ANALYZE in the background, at a moment that differs from run to run.
@@ -140,9 +152,22 @@ class Server:
     def control(self, option: str) -> None:
         self.run("callgrind_control", option, str(self.process.pid))
 
+    def connect(self) -> Connection:
+        session = self.node.connect()
+        session.query("SET track_counts = off")
+        return session
+
+    def is_idle(self) -> bool:
+        before = process_cpu(self.process.pid)
+        time.sleep(IDLE_SECONDS)
+        return process_cpu(self.process.pid) - before < IDLE_SHARE * IDLE_SECONDS
+
     def instructions(self, name: str, *command: str, script: str) -> int:
+        return self.instructions_during(name, partial(self.run, *command, script=script))
+
+    def instructions_during(self, name: str, work: Callable[[], None]) -> int:
         self.control("--zero")
-        self.run(*command, script=script)
+        work()
         self.control("--dump")
         self.dumps += 1
         return read_profile((self.folder / f"server.{self.dumps}").rename(self.folder / f"{name}.out"))[0]
@@ -201,6 +226,69 @@ def count_scans(cluster: Cluster, folder: Path) -> Iterator[Count]:
     yield count_warm("after_updates", scans.FILTERED_SUM)
 
 
+def run_lookups(session: Connection, pattern: str) -> Iterator[lookups.Case]:
+    """Warms up each case that matches, and then yields it."""
+    fill_cache, cases = lookups.cases()
+    rows(session.exchange(fill_cache))
+    for case in cases:
+        if re.search(pattern, case.name):
+            for messages in case.warm_up:
+                rows(session.exchange(messages))
+            yield case
+
+
+def count_postgres_lookups(port: int, pattern: str) -> dict[str, float]:
+    """The instructions of PostgreSQL's backend for each row."""
+    postgres = Postgres(shared_buffers="128MB", jit="off", autovacuum="off", max_parallel_workers_per_gather="0", random_page_cost="1.1")
+    postgres.port, postgres.settings["port"] = port, str(port)
+    counts: dict[str, float] = {}
+    with postgres:
+        lookups.load(postgres)
+        postgres.stop()
+        # Each call of this function ends a profile.
+        postgres.start(under=[*callgrind(postgres.folder / "backend.%p"), "--dump-before=pg_backend_pid"])
+        with postgres.connect() as session:
+            for case in run_lookups(session, pattern):
+                session.query("SELECT pg_backend_pid()")
+                case.run(session)
+                ((pid,),) = session.query("SELECT pg_backend_pid()")
+                counts[case.name] = read_profile(postgres.folder / f"backend.{pid}.{2 * len(counts) + 2}")[0] / case.rows_read
+    return counts
+
+
+def count_lookups(cluster: Cluster, folder: Path, pattern: str, postgres: dict[str, float]) -> Iterator[Count]:
+    lookups.load(cluster[1].start())
+    cluster.stop()
+    server = Server(cluster, folder)
+    with server.connect() as session:
+        for case in run_lookups(session, pattern):
+            server.control("--instr=on")
+            instructions = server.instructions_during(case.name, partial(case.run, session))
+            server.control("--instr=off")
+            yield Count(case.name, instructions / case.rows_read, postgres=postgres.get(case.name))
+
+
+def count_writes(cluster: Cluster, folder: Path, pattern: str) -> Iterator[Count]:
+    cases = [case for case in writes.cases() if re.search(pattern, case.name)]
+    cluster[1].start().sql("SET track_counts = off", *(statement for case in cases for statement in case.load))
+    cluster.stop()
+    server = Server(cluster, folder)
+
+    def write(session: Connection, case: writes.Case) -> None:
+        for statement in case.statements:
+            session.query(statement)
+        wait_until("the node is idle", server.is_idle, pause=0)
+
+    with server.connect() as session:
+        for case in cases:
+            session.query(f"SELECT max(body) FROM {case.name}")
+            server.control("--instr=on")
+            wait_until("the node is idle", server.is_idle, pause=0)
+            instructions = server.instructions_during(case.name, partial(write, session, case))
+            server.control("--instr=off")
+            yield Count(case.name, instructions / case.rows_written)
+
+
 def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
     def new_cluster() -> Cluster:
         return Cluster("--http-addr=off", binary=arguments.quorate, port=arguments.port)
@@ -213,6 +301,13 @@ def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
     if "scans" in arguments.only:
         with new_cluster() as cluster:
             yield from count_scans(cluster, folder)
+    if "lookups" in arguments.only:
+        postgres = count_postgres_lookups(arguments.port + 20, arguments.match) if arguments.postgres else {}
+        with new_cluster() as cluster:
+            yield from count_lookups(cluster, folder, arguments.match, postgres)
+    if "writes" in arguments.only:
+        with new_cluster() as cluster:
+            yield from count_writes(cluster, folder, arguments.match)
 
 
 def main() -> None:
@@ -221,14 +316,17 @@ def main() -> None:
     parser.add_argument("embedded", nargs="?", help="the benchmark of the embedded API")
     parser.add_argument("--port", type=int, default=PORT, help="the node uses PORT+1 and PORT+11")
     parser.add_argument("--only", nargs="+", choices=PARTS, default=PARTS, help="the parts that are counted")
+    parser.add_argument("--match", default="", metavar="REGEX", help="of the lookups and writes, count only those with such a name")
+    parser.add_argument("--postgres", action="store_true", help="count the lookups on PostgreSQL too, at PORT+20; needs root")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the profiles there, for callgrind_annotate")
     parser.add_argument("--record", action="store_true", help="write the counts to record.txt")
     arguments = parser.parse_args()
     record = {name: int(number) for name, number in map(str.split, RECORD.read_text().splitlines())}
     excesses = []
     with tempfile.TemporaryDirectory() as folder:
-        for name, instructions, allocations, sqlite in count_all(arguments, Path(folder)):
+        for name, instructions, allocations, sqlite, postgres in count_all(arguments, Path(folder)):
             beside = {"allocations": allocations, "sqlite_instructions": sqlite} if sqlite else {}
+            beside |= {"postgres_instructions": round(postgres)} if postgres else {}
             emit(name, instructions=round(instructions), recorded=record.get(name), **beside)
             if arguments.record:
                 record[name] = round(instructions)
