@@ -52,7 +52,7 @@ const SET_ASIDE_DIR: &str = "former";
 const SCRATCH_DIR: &str = "scratch";
 const IDENTITY_DIR: &str = "identity";
 /// The extension of temporary files; leftovers of a crash are overwritten.
-const TEMP_FILE_EXTENSION: &str = "new";
+pub(crate) const TEMP_FILE_EXTENSION: &str = "new";
 /// Maximum bytes of a format file or a small file.
 const MAX_SMALL_FILE_BYTES: u64 = 16 << 20;
 const CHECKSUM_BYTES: usize = 4;

@@ -8,6 +8,8 @@
 //! both libraries, and the batches after it were complete. Only comparing engine and log reveals that, and by then the
 //! bytes are gone. A refused directory must be left as it was found.
 //!
+//! A log file that is intact up to its end, as after a clean close, is not cut. Its length is enough to take appends back.
+//!
 //! The copies are not fsynced: they outlive neither the process nor its start.
 
 use crate::Error;
@@ -23,6 +25,8 @@ const BACKUP_COPIES_DIR: &str = "kept";
 pub struct SavedFiles {
     copies: PathBuf,
     originals: Vec<PathBuf>,
+    /// The newest log file and its length, if it needs no copy.
+    intact: Option<(PathBuf, u64)>,
 }
 
 impl SavedFiles {
@@ -35,8 +39,10 @@ impl SavedFiles {
             fs::remove_dir_all(&copies).map_err(io)?;
         }
         let mut originals = files(engine, "jnl");
-        originals.extend(files(log, "raftlog").pop());
-        let mut kept = SavedFiles { copies: copies.clone(), originals: Vec::new() };
+        let newest = files(log, "raftlog").pop();
+        let intact = newest.clone().zip(crate::log::intact_length(log));
+        originals.extend(newest.filter(|_| intact.is_none()));
+        let mut kept = SavedFiles { copies: copies.clone(), originals: Vec::new(), intact };
         if originals.is_empty() {
             return Ok(kept);
         }
@@ -58,11 +64,17 @@ impl SavedFiles {
     /// Drops the copies without restoring them, because any truncation was right.
     pub fn discard_copies(mut self) {
         self.originals.clear();
+        self.intact = None;
     }
 }
 
 impl Drop for SavedFiles {
     fn drop(&mut self) {
+        if let Some((file, length)) = &self.intact
+            && let Err(error) = cut_to(file, *length)
+        {
+            tracing::error!(%error, file = %file.display(), "the file cannot be put back as it was");
+        }
         for file in &self.originals {
             let copy = backup_path(&self.copies, file);
             // Sync the copy first: the file that it replaces was durable.
@@ -80,6 +92,16 @@ impl Drop for SavedFiles {
     }
 }
 
+/// Takes back whatever was appended to a file of this length.
+fn cut_to(path: &Path, length: u64) -> std::io::Result<()> {
+    if fs::metadata(path)?.len() <= length {
+        return Ok(());
+    }
+    let file = fs::File::options().write(true).open(path)?;
+    file.set_len(length)?;
+    file.sync_all()
+}
+
 fn backup_path(copies: &Path, file: &Path) -> PathBuf {
     copies.join(file.file_name().unwrap_or_default())
 }
@@ -95,6 +117,33 @@ fn files(directory: &Path, extension: &str) -> Vec<PathBuf> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::LogStore;
+    use crate::log::{DiskLog, LogBatch, LogSettings};
+
+    #[test]
+    fn a_log_is_copied_only_after_a_crash() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("log");
+        let save = || SavedFiles::copy(dir.path(), &dir.path().join("state"), &path).unwrap();
+        let has_copies = || dir.path().join(BACKUP_COPIES_DIR).exists();
+        let grant = |bound| {
+            let log = DiskLog::open(&path, &LogSettings::default()).unwrap();
+            log.append(LogBatch { granted: Some(bound), ..LogBatch::default() }, true).unwrap();
+        };
+        grant(1);
+        let file = files(&path, "raftlog").pop().unwrap();
+        let closed = fs::read(&file).unwrap();
+
+        let kept = save();
+        assert!(!has_copies());
+        grant(2);
+        drop(kept);
+        assert_eq!(fs::read(&file).unwrap(), closed);
+
+        fs::write(&file, &closed[..closed.len() - 1]).unwrap();
+        let _kept = save();
+        assert!(has_copies());
+    }
 
     #[test]
     fn a_cut_is_undone_unless_it_was_right() {

@@ -4,6 +4,7 @@
 //!   append     one raft-engine batch: [clear] [drop below] entries, hard state, [drop below] per group; one fsync
 //!   truncate   without fsync it waits in memory and joins the next append: a crash may bring the entries back
 //!   purge      whole files are recycled once nothing in them is needed; a few old entries are moved (rewrite queue)
+//!   close      if little is needed, one new file replaces all others (`condensed.rs`)
 //! ```
 //! Files that were written before are written again (recycled), and new ones are filled with zeros first ([`super::zeroed`]).
 //!
@@ -21,13 +22,14 @@
 //! Invariant: batches are written one after the other, each durable before the next begins.
 
 use super::block_cache::BlockCache;
-use super::check::{check_append, only_truncates, select_entries};
+use super::check::{check_append, entry_bytes, only_truncates, select_entries};
+use super::condensed::{self, GroupContent, MAX_COPIED_BYTES, MIN_FREED_BYTES};
 use super::heavy::{HeavyGroups, MAX_MOVED_ENTRIES};
 use super::tail::EntryCache;
 use super::torn::RewriteProgress;
 use super::zeroed::ZeroedFileSystem;
 use super::{GroupAppend, LogBatch, LogStore, StoreMetadataKind, torn};
-use crate::directory::sync_dir;
+use crate::directory::{TEMP_FILE_EXTENSION, bytes_of_files, sync_dir};
 use crate::{DiskSpace, Error, RangeId, invariant};
 use parking_lot::Mutex;
 use raft::eraftpb::{Entry, HardState};
@@ -37,6 +39,7 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Key of a group's hard state among its key-values.
 const HARD_STATE_KEY: &[u8] = b"hard";
@@ -98,6 +101,9 @@ struct InMemoryLogState {
 /// A [`LogStore`] on disk.
 pub struct DiskLog {
     engine: Engine<ZeroedFileSystem>,
+    file_system: Arc<ZeroedFileSystem>,
+    /// The bytes of the files at opening, and of all batches since. Purges are not subtracted.
+    written_bytes: AtomicU64,
     path: PathBuf,
     /// One writer at a time; holds the first failure. Held for one append with its fsync, and taken before `recent`.
     failure: Mutex<Option<Error>>,
@@ -120,7 +126,8 @@ impl DiskLog {
     /// has it open, [`Error::DiskFull`] or [`Error::Io`] if the disk refuses.
     pub fn open(path: &Path, settings: &LogSettings) -> Result<DiskLog, Error> {
         prepare_log_directory(path)?;
-        let engine = Engine::open_with_file_system(config(path, settings)?, Arc::new(ZeroedFileSystem))
+        let file_system = Arc::new(ZeroedFileSystem::default());
+        let engine = Engine::open_with_file_system(config(path, settings)?, file_system.clone())
             .map_err(|error| map_open_error(error, path))?;
         let heavy = settings.is_on_small_disk.then(|| HeavyGroups::new(settings.segment_bytes));
         let recent = InMemoryLogState { tail: EntryCache::new(settings.tail_bytes), hidden: BTreeMap::new(), heavy };
@@ -128,6 +135,8 @@ impl DiskLog {
             orphans: Mutex::new(find_orphan_files(&engine, path)?),
             max_files: settings.purge_bytes / settings.segment_bytes,
             engine,
+            file_system,
+            written_bytes: AtomicU64::new(bytes_of_files(path)),
             path: path.to_path_buf(),
             failure: Mutex::new(None),
             recent: Mutex::new(recent),
@@ -188,7 +197,8 @@ impl DiskLog {
         for (note, value) in batch.notes {
             encoded.put(STORE_GROUP, key_of(note).to_vec(), value).map_err(|error| map_error(error, &self.path))?;
         }
-        self.engine.write(&mut encoded, true).map_err(|error| map_error(error, &self.path))?;
+        let bytes = self.engine.write(&mut encoded, true).map_err(|error| map_error(error, &self.path))?;
+        self.written_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
         let mut recent = self.recent.lock();
         recent.hidden.clear();
         if let Some(heavy) = &mut recent.heavy {
@@ -204,6 +214,65 @@ impl DiskLog {
             );
         }
         Ok(())
+    }
+
+    fn write_waiting_truncations(&self) -> Result<(), Error> {
+        self.unless_poisoned(|| {
+            let nothing_waits = self.recent.lock().hidden.is_empty();
+            if nothing_waits { Ok(()) } else { self.write(LogBatch::default()) }
+        })
+    }
+
+    /// Replaces all files by one, if that frees at least half of their bytes; returns whether it did. The caller holds `failure`.
+    fn condense(&self) -> Result<bool, Error> {
+        let written = self.written_bytes.load(Ordering::Relaxed);
+        if written < MIN_FREED_BYTES {
+            return Ok(false);
+        }
+        let max_bytes = MAX_COPIED_BYTES.min(written / 2);
+        let Some(content) = self.read_content(max_bytes)? else { return Ok(false) };
+        if condensed::has_rewritten_content(&self.path)? {
+            // A failed append would poison the log.
+            if DiskSpace::of(&self.path).is_ok_and(|space| space.capacity > 0 && space.available < 2 * max_bytes) {
+                return Ok(false);
+            }
+            self.append_again(&content).map_err(|error| map_error(error, &self.path))?;
+            condensed::delete_rewrite_queue(&self.path)?;
+        }
+        condensed::replace_append_queue(&self.path, self.engine.file_span(LogQueue::Append).1, &content)
+    }
+
+    /// The entries and values of all groups; `None` if the entries have more than `max_bytes`.
+    fn read_content(&self, mut max_bytes: u64) -> Result<Option<Vec<GroupContent>>, Error> {
+        let mut content = Vec::new();
+        for range in std::iter::once(RangeId(STORE_GROUP)).chain(self.groups()?) {
+            let (first, end) = self.bounds(range)?.map_or((0, 0), |(first, last)| (first, last + 1));
+            let entries = self.entries(range, first, end, max_bytes)?;
+            let bytes: u64 = entries.iter().map(entry_bytes).sum();
+            if bytes > max_bytes || (entries.len() as u64) < end - first {
+                return Ok(None);
+            }
+            max_bytes -= bytes;
+            let mut values = Vec::new();
+            let scanned = self.engine.scan_raw_messages(range.0, None, None, false, |key, value| {
+                values.push((key.to_vec(), value.to_vec()));
+                true
+            });
+            scanned.map_err(|error| map_error(error, &self.path))?;
+            content.push(GroupContent { group: range.0, entries, values });
+        }
+        Ok(Some(content))
+    }
+
+    /// Appends `content` in place of all that its groups hold, so that no older batch is needed for them.
+    fn append_again(&self, content: &[GroupContent]) -> raft_engine::Result<()> {
+        let mut batch = raft_engine::LogBatch::default();
+        for GroupContent { group, entries, values } in content {
+            batch.add_command(*group, Command::Clean);
+            batch.add_entries::<RaftEntryExt>(*group, entries)?;
+            values.iter().try_for_each(|(key, value)| batch.put(*group, key.clone(), value.clone()))?;
+        }
+        self.engine.write(&mut batch, true).map(drop)
     }
 
     fn has_content(&self, group: u64) -> bool {
@@ -223,7 +292,7 @@ impl DiskLog {
         let Ok(DiskSpace { capacity: 1.., available }) = DiskSpace::of(&self.path) else { return Ok(true) };
         // Flushes need room meanwhile.
         let mut room = available / 2;
-        if room >= crate::directory::bytes_of_files(&self.path) {
+        if room >= bytes_of_files(&self.path) {
             return Ok(true);
         }
         for range in self.groups()? {
@@ -339,10 +408,7 @@ impl LogStore for DiskLog {
     fn purge(&self) -> Result<Vec<RangeId>, Error> {
         // First, since the rest may need the space.
         self.delete_orphans();
-        self.unless_poisoned(|| {
-            let nothing_waits = self.recent.lock().hidden.is_empty();
-            if nothing_waits { Ok(()) } else { self.write(LogBatch::default()) }
-        })?;
+        self.write_waiting_truncations()?;
         if !self.has_room_to_purge()? {
             return self.groups();
         }
@@ -366,6 +432,16 @@ impl LogStore for DiskLog {
     fn needs_purge(&self) -> bool {
         let (first, last) = self.engine.file_span(LogQueue::Append);
         last - first + 1 > self.max_files || !self.orphans.lock().is_empty()
+    }
+
+    fn close(&self, truncations: LogBatch) -> Result<(), Error> {
+        self.append(truncations, false)?;
+        let is_condensed = self.unless_poisoned(|| self.condense())?;
+        self.file_system.is_emptied.store(is_condensed, Ordering::Relaxed);
+        let truncated = if is_condensed { Ok(()) } else { self.write_waiting_truncations() };
+        // raft-engine still has the deleted files open, and what it wrote there would be lost.
+        self.failure.lock().get_or_insert_with(|| Error::Poisoned("the log is closed".into()));
+        truncated
     }
 }
 
@@ -438,10 +514,12 @@ fn prepare_log_directory(path: &Path) -> Result<(), Error> {
 
 /// The purged files that a crash has left behind. raft-engine keeps the oldest of them for reuse, deletes those that follow,
 /// and renames the kept ones only when it is closed. At opening it skips all files before such a gap, and never deletes them.
+/// An interrupted close leaves such files too, or a temporary one.
 fn find_orphan_files(engine: &Engine<ZeroedFileSystem>, path: &Path) -> Result<Vec<PathBuf>, Error> {
     let (first, _) = engine.file_span(LogQueue::Append);
     let files = torn::files(path, torn::APPEND_QUEUE_EXTENSION)?.into_iter();
-    Ok(files.filter_map(|(number, file)| (number < first).then_some(file)).collect())
+    let unused = files.filter(|(number, _)| *number < first).chain(torn::files(path, TEMP_FILE_EXTENSION)?);
+    Ok(unused.map(|(_, file)| file).collect())
 }
 
 fn map_open_error(error: raft_engine::Error, path: &Path) -> Error {

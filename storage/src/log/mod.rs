@@ -11,6 +11,7 @@ pub use raft::eraftpb::{Entry, HardState};
 mod block_cache;
 mod check;
 mod checksums;
+mod condensed;
 mod disk;
 mod file;
 mod heavy;
@@ -22,6 +23,7 @@ mod torn;
 mod zeroed;
 pub use disk::{DiskLog, LogSettings};
 pub use memory::MemoryLog;
+pub(crate) use torn::intact_length;
 
 /// The writes that the groups of one store append together.
 #[derive(Clone, Debug, Default)]
@@ -104,5 +106,10 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
     /// Whether the files take more space than [`LogStore::purge`] would leave them.
     fn needs_purge(&self) -> bool {
         false
+    }
+
+    /// Appends the store's last truncations, and frees as much space as is cheaply possible. Later appends may fail.
+    fn close(&self, truncations: LogBatch) -> Result<(), Error> {
+        if truncations.groups.is_empty() { Ok(()) } else { self.append(truncations, true) }
     }
 }

@@ -6,6 +6,7 @@ use raft::eraftpb::{Entry, HardState};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+mod close;
 mod purge;
 
 const R1: RangeId = RangeId(1);

@@ -25,13 +25,13 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 const MAGIC: &[u8] = b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5";
-const BATCH_HEADER_BYTES: usize = 16;
-const CHECKSUM_BYTES: usize = 4;
+pub const BATCH_HEADER_BYTES: usize = 16;
+pub const CHECKSUM_BYTES: usize = 4;
 const FILE_NUMBER_DIGITS: usize = 16;
 pub const APPEND_QUEUE_EXTENSION: &str = "raftlog";
-const REWRITE_QUEUE_EXTENSION: &str = "rewrite";
+pub const REWRITE_QUEUE_EXTENSION: &str = "rewrite";
 /// Where [`RewriteProgress`] is kept, beside the files.
-const REWRITE_PROGRESS_FILE: &str = "rewritten";
+pub const REWRITE_PROGRESS_FILE: &str = "rewritten";
 
 /// How far the rewrite queue is durable: a file number, and the bytes of whole batches in that file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,15 +116,27 @@ pub fn check_tail(dir: &Path) -> Result<(), Error> {
     }
 }
 
+/// The length of the newest file of the append queue, if it consists of intact batches, so that opening cuts nothing off. A
+/// close leaves it so.
+pub fn intact_length(dir: &Path) -> Option<u64> {
+    let (number, path) = newest_file(dir, APPEND_QUEUE_EXTENSION).ok()??;
+    let bytes = std::fs::read(path).ok()?;
+    let is_intact = bytes.starts_with(&file_header())
+        && intact_batches_end(&bytes, first_batch(&bytes)?, number as u32) == bytes.len();
+    is_intact.then_some(bytes.len() as u64)
+}
+
+/// The header of a file of version 2, without alignment.
+pub fn file_header() -> Vec<u8> {
+    [MAGIC, &2u64.to_be_bytes(), &0u64.to_be_bytes()].concat()
+}
+
 /// Writes the first, empty file of a new log; raft-engine would not make its name durable.
 pub fn write_first_file(dir: &Path) -> Result<(), Error> {
     let path = file_of(dir, 1, APPEND_QUEUE_EXTENSION);
-    let mut header = MAGIC.to_vec();
-    header.extend_from_slice(&2u64.to_be_bytes());
-    header.extend_from_slice(&0u64.to_be_bytes());
     let write = || {
         let mut file = File::create(&path)?;
-        file.write_all(&header)?;
+        file.write_all(&file_header())?;
         file.sync_all()
     };
     write().map_err(|error| Error::io(format!("writing {}", path.display()), error))
@@ -137,7 +149,7 @@ pub fn has_files(dir: &Path) -> Result<(bool, bool), Error> {
     Ok((has_append || has_others, has_append))
 }
 
-fn file_of(dir: &Path, number: u64, extension: &str) -> PathBuf {
+pub fn file_of(dir: &Path, number: u64, extension: &str) -> PathBuf {
     dir.join(format!("{number:0FILE_NUMBER_DIGITS$}.{extension}"))
 }
 

@@ -11,6 +11,7 @@ use std::fs::File;
 use std::io::{Result, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The mean size of recent batches from which space is only reserved, and the number of batches that count as recent.
 const LARGE_BATCH_BYTES: usize = 128 << 10;
@@ -24,8 +25,11 @@ const FREE_SPACE_DIVISOR: u64 = 4;
 static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
 
 /// The file system under raft-engine.
-#[derive(Debug)]
-pub(super) struct ZeroedFileSystem;
+#[derive(Debug, Default)]
+pub(super) struct ZeroedFileSystem {
+    /// Whether a close has deleted the files that raft-engine keeps for reuse. It renames those when it is dropped.
+    pub(super) is_emptied: AtomicBool,
+}
 
 /// Writes one log file.
 pub(super) struct ZeroedWriter {
@@ -94,7 +98,7 @@ impl FileSystem for ZeroedFileSystem {
     }
 
     fn rename<P: AsRef<Path>>(&self, from: P, to: P) -> Result<()> {
-        std::fs::rename(from, to)
+        if self.is_emptied.load(Ordering::Relaxed) { Ok(()) } else { std::fs::rename(from, to) }
     }
 
     fn new_reader(&self, handle: Arc<LogFile>) -> Result<FileCursor> {

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Appends `count` entries of `bytes` each to r1, which keeps the newest one only.
-fn fill(log: &DiskLog, first: u64, count: u64, bytes: usize) {
+pub(super) fn fill(log: &DiskLog, first: u64, count: u64, bytes: usize) {
     for index in first..first + count {
         let mut group = append(R1, 1, index, 1);
         group.entries[0].data = vec![index as u8; bytes].into();
@@ -148,7 +148,7 @@ fn files_that_a_crash_left_unused_are_deleted_by_the_next_purge() {
     assert!(all(&log, R1) == live);
 }
 
-fn copy(from: &Path, to: &Path) {
+pub(super) fn copy(from: &Path, to: &Path) {
     fs::create_dir(to).unwrap();
     for file in fs::read_dir(from).unwrap() {
         let file = file.unwrap();

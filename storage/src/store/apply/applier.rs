@@ -140,7 +140,7 @@ impl Applier {
                 batch.groups.push(GroupAppend { truncate_to: Some(applied), ..GroupAppend::new(*range) });
             }
         }
-        if batch.groups.is_empty() { Ok(()) } else { self.log.append(batch, true) }
+        self.log.close(batch)
     }
 
     pub(in crate::store) fn state(&mut self, range: RangeId) -> Result<&mut RangeState, Error> {
