@@ -225,7 +225,7 @@ impl Store {
         };
         tasks.extend(peer.committed_to_apply_task(committed));
         if ready.must_sync() || saves_commit {
-            self.checkpoints.logged += entries.iter().map(|entry| entry.data.len() as u64 + 64).sum::<u64>();
+            entries.iter().for_each(|entry| self.checkpoints.count_entry(entry.data.len()));
             let hard_state = Some(peer.node.raft.hard_state());
             pass.batch.groups.push(GroupAppend { entries: entries.clone(), hard_state, ..GroupAppend::new(range) });
         }

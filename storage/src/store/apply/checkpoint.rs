@@ -12,6 +12,9 @@
 //! entries. The bytes are counted from each start, so a store that opens a long log makes a checkpoint at once: otherwise a
 //! node that crashes often would never make one. A store that is short of disk space does not wait to be quiet.
 //!
+//! A store that is not quiet still flushes once its large entries have ended, so that a close has little left to write. They have
+//! ended after a second without one, or after many small ones. These *early* flushes are rationed, since each makes small tables.
+//!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
 use crate::log::{GroupAppend, LogBatch};
@@ -33,6 +36,25 @@ const IDLE_CLEANUP_CHECKPOINTS: u8 = 4;
 /// The ticks between two checkpoints of a store that is short of space and has something to tidy.
 const SHORT_OF_SPACE_CHECKPOINT_TICKS: u64 = 5;
 
+/// The bytes that an entry takes in the log besides its data.
+const ENTRY_OVERHEAD_BYTES: u64 = 64;
+/// An entry of this size belongs to a large commit.
+const MIN_LARGE_ENTRY_BYTES: usize = 128 << 10;
+/// Large entries have ended after so many ticks, or so many small entries.
+const LARGE_ENTRIES_PAUSE_TICKS: u64 = 10;
+const LARGE_ENTRIES_PAUSE_ENTRIES: u64 = 256;
+/// Two early flushes may follow each other, but on average they are so many ticks apart.
+const EARLY_FLUSH_INTERVAL_TICKS: u64 = 300;
+/// The number of checkpoints that start a flush: one notes the memtable, the next seals it.
+const FLUSH_CHECKPOINTS: u8 = 2;
+
+/// The ticks and the small entries since a large entry.
+#[derive(Default)]
+struct Pause {
+    ticks: u64,
+    entries: u64,
+}
+
 /// Decides when checkpoints are due.
 #[derive(Default)]
 pub(in crate::store) struct CheckpointSchedule {
@@ -46,7 +68,12 @@ pub(in crate::store) struct CheckpointSchedule {
     at_report: u64,
     was_short_of_space: bool,
     tidying_left: u8,
-    is_wanted: bool,
+    /// `None` if no large entry waits for an early flush.
+    pause: Option<Pause>,
+    /// The tick by which all early flushes so far are paid for.
+    early_flushes_paid_at: u64,
+    /// The checkpoints that are due, one after the other.
+    wanted: u8,
     is_running: bool,
 }
 
@@ -54,7 +81,32 @@ impl CheckpointSchedule {
     /// For a store that is opened with so many bytes of state.
     pub(in crate::store) fn new(state: u64, has_long_log: bool) -> CheckpointSchedule {
         let tidying_left = if state >= IDLE_CLEANUP_MIN_BYTES || has_long_log { IDLE_CLEANUP_CHECKPOINTS } else { 0 };
-        CheckpointSchedule { tidying_left, is_wanted: has_long_log, ..CheckpointSchedule::default() }
+        CheckpointSchedule { tidying_left, wanted: u8::from(has_long_log), ..CheckpointSchedule::default() }
+    }
+
+    /// Counts an entry with so many bytes of data that is appended to the log.
+    pub(in crate::store) fn count_entry(&mut self, bytes: usize) {
+        self.logged += bytes as u64 + ENTRY_OVERHEAD_BYTES;
+        if bytes >= MIN_LARGE_ENTRY_BYTES {
+            self.pause = Some(Pause::default());
+        } else if let Some(pause) = &mut self.pause {
+            pause.entries += 1;
+        }
+    }
+
+    /// Asks for an early flush, if large entries have ended and have left much in memory.
+    fn tick_for_early_flush(&mut self, ticks: u64, unflushed_bytes: impl FnOnce() -> u64) {
+        let Some(pause) = &mut self.pause else { return };
+        pause.ticks += 1;
+        let has_ended = pause.ticks > LARGE_ENTRIES_PAUSE_TICKS || pause.entries >= LARGE_ENTRIES_PAUSE_ENTRIES;
+        if !has_ended || self.early_flushes_paid_at > ticks + EARLY_FLUSH_INTERVAL_TICKS {
+            return;
+        }
+        self.pause = None;
+        if unflushed_bytes() >= IDLE_CLEANUP_MIN_BYTES {
+            self.early_flushes_paid_at = self.early_flushes_paid_at.max(ticks) + EARLY_FLUSH_INTERVAL_TICKS;
+            self.wanted = FLUSH_CHECKPOINTS;
+        }
     }
 
     fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
@@ -89,15 +141,17 @@ impl CheckpointSchedule {
         }
         if self.tidying_left > 0 && !self.is_running {
             self.tidying_left -= 1;
-            self.is_wanted = true;
+            self.wanted = self.wanted.max(1);
         }
     }
 
     /// Whether a checkpoint begins now; one is due after `every` bytes.
     fn begin_if_due(&mut self, every: u64) -> bool {
-        let is_due = !self.is_running && (self.is_wanted || self.logged - self.at_checkpoint >= every);
+        let is_due = !self.is_running && (self.wanted > 0 || self.logged - self.at_checkpoint >= every);
         if is_due {
-            (self.at_checkpoint, self.is_wanted, self.is_running) = (self.logged, false, true);
+            self.at_checkpoint = self.logged;
+            self.wanted = self.wanted.saturating_sub(1);
+            self.is_running = true;
         }
         is_due
     }
@@ -107,6 +161,7 @@ impl Store {
     /// Runs at each tick.
     pub(in crate::store) fn schedule_checkpoints(&mut self) {
         self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
+        self.checkpoints.tick_for_early_flush(self.ticks, || self.engine.unflushed_bytes());
         self.checkpoints.tick_for_space(self.ticks, self.views.space.is_short(), || self.engine.has_garbage());
     }
 
@@ -213,6 +268,30 @@ mod tests {
         assert_eq!(checkpoints(true, false), usize::from(IDLE_CLEANUP_CHECKPOINTS));
         assert_eq!(checkpoints(true, false), 0);
         assert_eq!(checkpoints(true, true), 20);
+    }
+
+    /// The ticks of two minutes at which checkpoints begin, given the ticks with a large entry and the small entries in each.
+    fn early_checkpoints(is_large: impl Fn(u64) -> bool, small_entries: usize, unflushed_bytes: u64) -> Vec<u64> {
+        let mut schedule = CheckpointSchedule::new(0, false);
+        let begins = |tick: &u64| {
+            (0..small_entries).for_each(|_| schedule.count_entry(100));
+            if is_large(*tick) {
+                schedule.count_entry(1 << 20);
+            }
+            schedule.is_running = false;
+            schedule.tick_for_early_flush(*tick, || unflushed_bytes);
+            schedule.begin_if_due(u64::MAX)
+        };
+        (1..=1200).filter(begins).collect()
+    }
+
+    #[test]
+    fn the_end_of_large_entries_starts_a_flush_but_not_a_flood_of_them() {
+        assert_eq!(early_checkpoints(|tick| tick <= 100, 0, 20 << 20), [110, 111]);
+        assert_eq!(early_checkpoints(|tick| tick <= 100, 200, 20 << 20), [102, 103]);
+        assert_eq!(early_checkpoints(|tick| tick <= 100, 200, 1 << 20), [0; 0]);
+        assert_eq!(early_checkpoints(|_| false, 200, 20 << 20), [0; 0]);
+        assert_eq!(early_checkpoints(|tick| tick % 20 == 1, 0, 20 << 20).len(), 5 * usize::from(FLUSH_CHECKPOINTS));
     }
 
     #[test]
