@@ -1,103 +1,88 @@
-//! Looks up many ascending keys: by one scan while they lie close together, one by one where they do not.
+//! Looks up many ascending keys through one cursor.
 //!
-//! A key that is cached takes about 260 instructions, a step of a scan 500, and a lookup in a table 10,000. If each key lies in a
-//! block of its own, a scan saves nothing, and loads a block of every level, where a lookup asks their filters.
+//! A key that is cached takes about 260 instructions. With a cursor, a key near the previous one takes about 400, and
+//! any other as much as a single lookup in a table, about 2,000. Tombstones are found like other values.
 
-use super::{Engine, EngineView, Pair, Pairs};
-use crate::{Error, Keyspace, Span};
+use super::{Engine, EngineView};
+use crate::{Error, Keyspace, Span, invariant};
 use bytes::Bytes;
-use std::cmp::Ordering;
 
-/// Steps of a scan that cost about as much as one lookup.
-const SCAN_STEPS_PER_LOOKUP: usize = 8;
-/// Maximum steps that a scan may save up to cross a gap between two keys.
-const MAX_SCAN_STEP_CREDIT: usize = 64;
+/// Looks up ascending keys in one state of an engine.
+pub trait KeyCursor: Send {
+    /// The value of a key in the cursor's span. The key must not be below the previous one.
+    ///
+    /// # Errors
+    /// The engine cannot be read.
+    fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error>;
+}
 
 /// The state that is read.
-#[derive(Clone, Copy)]
 enum LookupSource<'a> {
     View(&'a dyn EngineView),
-    /// The newest state of Data, and the least ID of the tombstones that are needed.
-    Live(&'a dyn Engine, u64),
+    /// The newest state of Data.
+    Live {
+        engine: &'a dyn Engine,
+        /// The keys to read singly before the view is taken.
+        single_lookups: usize,
+        view: Option<Box<dyn EngineView>>,
+    },
 }
 
 /// Looks up ascending keys of a span.
 pub struct SortedLookup<'a> {
-    state: LookupSource<'a>,
+    source: LookupSource<'a>,
     keyspace: Keyspace,
     span: Span,
-    /// The open scan, and its current pair.
-    scan: Option<(Pairs<'a>, Option<Pair>)>,
-    /// Steps that the scan may take before single lookups would have been cheaper.
-    credit: usize,
-    /// The number of single lookups before the next scan, and the number that follow if that scan does not pay off
-    /// either.
-    singles: usize,
-    penalty: usize,
+    /// The cursor of the view, if it has one.
+    cursor: Option<Box<dyn KeyCursor>>,
 }
 
 impl<'a> SortedLookup<'a> {
-    /// The keys that a [live](SortedLookup::with_row_cache) lookup reads one by one before its first scan. Only those enter the cache, so a
-    /// query that is repeated finds more of its keys there each time.
+    /// The keys that a [live](SortedLookup::with_row_cache) lookup reads one by one before it opens its cursor. Only those enter the
+    /// cache, so a query that is repeated finds more of its keys there each time.
     pub const POINT_LOOKUPS_BEFORE_SCAN: usize = 16;
 
+    /// A lookup in a view.
     pub fn new(view: &'a dyn EngineView, keyspace: Keyspace, span: Span) -> Self {
-        SortedLookup { state: LookupSource::View(view), keyspace, span, scan: None, credit: 0, singles: 0, penalty: 0 }
+        SortedLookup { source: LookupSource::View(view), keyspace, cursor: view.key_cursor(keyspace, &span), span }
     }
 
     /// A lookup in Data that asks the engine's cache first. Each value is as of some moment since this call, so a reader that has
-    /// waited for a write needs a new lookup. Tombstones may be left out, as by [`Engine::scan_live`].
-    pub fn with_row_cache(engine: &'a dyn Engine, span: Span, needed_from: u64) -> Self {
-        let (state, singles) = (LookupSource::Live(engine, needed_from), Self::POINT_LOOKUPS_BEFORE_SCAN);
-        SortedLookup { state, keyspace: Keyspace::Data, span, scan: None, credit: 0, singles, penalty: singles }
+    /// waited for a write needs a new lookup. It finds all tombstones, also those with IDs below `_needed_from`.
+    pub fn with_row_cache(engine: &'a dyn Engine, span: Span, _needed_from: u64) -> Self {
+        let source = LookupSource::Live { engine, single_lookups: Self::POINT_LOOKUPS_BEFORE_SCAN, view: None };
+        SortedLookup { source, keyspace: Keyspace::Data, span, cursor: None }
     }
 
-    /// The value of a key in the span, which must be greater than the previous key.
+    /// The value of a key in the span, which must not be below the previous key.
     ///
     /// # Errors
     /// The engine cannot be read.
     pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        if let LookupSource::Live(engine, _) = self.state
-            && let Some(value) = engine.cached(key)
-        {
-            return Ok(value);
+        invariant!(self.span.contains(key), "a key is outside of the span, or below the previous one");
+        if invariant::is_checked() {
+            key.clone_into(&mut self.span.start);
         }
-        if self.singles > 0 {
-            self.singles -= 1;
-            return match self.state {
-                LookupSource::View(view) => view.get(self.keyspace, key),
-                LookupSource::Live(engine, _) => engine.get(self.keyspace, key),
-            };
-        }
-        let (pairs, next) = match &mut self.scan {
-            Some(scan) => scan,
-            none => {
-                self.span.start = key.to_vec();
-                let mut pairs = match self.state {
-                    LookupSource::View(view) => view.scan(self.keyspace, &self.span),
-                    LookupSource::Live(engine, needed_from) => engine.scan_live(&self.span, false, needed_from),
-                };
-                let next = pairs.next().transpose()?;
-                none.insert((pairs, next))
+        let view = match &mut self.source {
+            LookupSource::View(view) => *view,
+            LookupSource::Live { engine, single_lookups, view } => {
+                if let Some(value) = engine.cached(key) {
+                    return Ok(value);
+                }
+                if *single_lookups > 0 {
+                    *single_lookups -= 1;
+                    return engine.get(self.keyspace, key);
+                }
+                &**view.get_or_insert_with(|| {
+                    let view = engine.view();
+                    self.cursor = view.key_cursor(self.keyspace, &self.span);
+                    view
+                })
             }
         };
-        self.credit += SCAN_STEPS_PER_LOOKUP;
-        if self.credit > MAX_SCAN_STEP_CREDIT {
-            (self.credit, self.penalty) = (MAX_SCAN_STEP_CREDIT, 0);
+        match &mut self.cursor {
+            Some(cursor) => cursor.get(key),
+            None => view.get(self.keyspace, key),
         }
-        while let Some((stored, value)) = next {
-            match (**stored).cmp(key) {
-                Ordering::Equal => return Ok(Some(std::mem::take(value))),
-                Ordering::Greater => break,
-                Ordering::Less => {}
-            }
-            if self.credit == 0 {
-                (self.scan, self.singles, self.penalty) = (None, self.penalty, 2 * self.penalty + 4);
-                return self.get(key);
-            }
-            self.credit -= 1;
-            *next = pairs.next().transpose()?;
-        }
-        Ok(None)
     }
 }

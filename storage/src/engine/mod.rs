@@ -44,7 +44,7 @@ pub use cursor::{PairCursor, Run, RunKinds, SpanCursor};
 pub(crate) use damage::subtract_span;
 pub use damage::{ScrubProgress, TableDamage};
 pub use format1::{DiskEngine, EngineSettings};
-pub use lookup::SortedLookup;
+pub use lookup::{KeyCursor, SortedLookup};
 pub use lsm::LsmEngine;
 pub use memory::MemoryEngine;
 pub use sample::KeySample;
@@ -295,6 +295,11 @@ pub trait EngineView: Send + Sync {
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error>;
     /// The pairs of `span` in the view, ascending.
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
+
+    /// A cursor for keys of `span` in the view, if the engine has a cheaper way to them than [`EngineView::get`].
+    fn key_cursor(&self, _keyspace: Keyspace, _span: &Span) -> Option<Box<dyn KeyCursor>> {
+        None
+    }
 
     /// Pairs of [`Keyspace::Data`] in `span`, ascending, among them all whose value begins with a number (8, BE) above `id`. The
     /// others may be left out, or be overwritten ones.

@@ -91,7 +91,6 @@ impl RowCache {
 
     /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
-        // An absent key is mostly about to be inserted. Its entry then serves the commit, and the first read of the row.
         if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
             return;
         }
@@ -107,23 +106,22 @@ impl RowCache {
         // Wait for readers that are inserting values from before the batch.
         drop(self.filling.write());
         for op in ops {
-            let (key, value) = match op {
-                Op::Put { keyspace: Keyspace::Data, key, value } => (key, Some(value.as_slice())),
-                Op::Delete { keyspace: Keyspace::Data, key } => (key, None),
-                _ => continue,
-            };
-            if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
-                self.values.remove(key.as_slice());
-            } else if self.values.contains_key(key.as_slice()) {
-                // If the key was evicted meanwhile, it stays uncached, which is correct too.
-                drop(self.values.replace(RowCacheKey::from_slice(key), (batch, value.map(copy)), true));
+            match op {
+                Op::Put { keyspace: Keyspace::Data, key, value } => self.update(key, Some(value), batch),
+                Op::Delete { keyspace: Keyspace::Data, key } => self.update(key, None, batch),
+                _ => {}
             }
         }
     }
 
-    /// Evicts keys that the current batch writes as part of a block.
-    pub fn evict_keys<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
-        keys.for_each(|key| drop(self.values.remove(key)));
+    /// Updates `key`, if it is cached. [`RowCache::begin_batch`] must have been called for the batch.
+    pub fn update(&self, key: &[u8], value: Option<&[u8]>, batch: u64) {
+        if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
+            self.values.remove(key);
+        } else if self.values.contains_key(key) {
+            // If the key was evicted meanwhile, it stays uncached, which is correct too.
+            drop(self.values.replace(RowCacheKey::from_slice(key), (batch, value.map(copy)), true));
+        }
     }
 
     /// Evicts the keys of a span. A batch must have begun since they changed.

@@ -12,9 +12,17 @@ use super::scan::VersionedWrite;
 use crate::Span;
 use crate::sorted::{AbbreviatedKeys, DisjointBlocks, KeyBounds, MergeSource, SortedBlock, in_direction};
 use parking_lot::RwLock;
+use std::cmp::Ordering;
 use std::sync::{Arc, OnceLock};
 
 const MAX_BLOCK_RUNS: usize = 12;
+/// A block below both of these sizes may use only so many rows. Commits that rewrite the same keys again and again would
+/// otherwise make each lookup search all rows, and leave none for a load.
+const MAX_SMALL_BLOCK_RUNS: usize = 4;
+const MIN_LARGE_BLOCK_PAIRS: usize = 4096;
+const MIN_LARGE_BLOCK_BYTES: usize = 256 << 10;
+/// A lookup steps over at most so many pairs after the previous key, before it searches the block.
+const MAX_LOOKUP_STEPS: usize = 3;
 
 #[derive(Clone)]
 struct MemtableBlock {
@@ -36,6 +44,10 @@ impl MemtableBlock {
 
     fn find(&self, key: &[u8]) -> Option<usize> {
         self.heads.get_or_init(|| AbbreviatedKeys::of(&self.block)).find(&self.block, key)
+    }
+
+    fn write_at(&self, place: usize) -> VersionedWrite {
+        VersionedWrite { batch: self.batch, value: Some(self.block.bytes().slice(self.block.value_range(place))) }
     }
 }
 
@@ -66,7 +78,9 @@ impl KeyspaceBlocks {
     pub(super) fn add(&self, block: &SortedBlock, batch: u64) -> bool {
         let stamped = MemtableBlock::new(block, batch);
         let mut rows = self.0.get_or_init(RwLock::default).write();
-        let Some(row) = rows.iter_mut().find(|row| row.is_disjoint_from(&stamped)) else { return false };
+        let is_large = block.count() >= MIN_LARGE_BLOCK_PAIRS || block.bytes().len() >= MIN_LARGE_BLOCK_BYTES;
+        let usable = &mut rows[..if is_large { MAX_BLOCK_RUNS } else { MAX_SMALL_BLOCK_RUNS }];
+        let Some(row) = usable.iter_mut().find(|row| row.is_disjoint_from(&stamped)) else { return false };
         Arc::make_mut(row).insert(stamped);
         true
     }
@@ -83,10 +97,14 @@ impl KeyspaceBlocks {
             non_empty_runs(&rows).filter_map(|row| row.block_covering(key)).filter(|stamped| stamped.batch <= batch);
         let found = around.filter_map(|stamped| Some((stamped, stamped.find(key)?)));
         let (stamped, place) = found.max_by_key(|(stamped, _)| stamped.batch)?;
-        Some(VersionedWrite {
-            batch: stamped.batch,
-            value: Some(stamped.block.bytes().slice(stamped.block.value_range(place))),
-        })
+        Some(stamped.write_at(place))
+    }
+
+    /// A lookup for each row that overlaps `span`.
+    pub(super) fn lookups(&self, span: &Span) -> Vec<BlockRunLookup> {
+        let Some(rows) = self.0.get() else { return Vec::new() };
+        let lookup = |row: &Arc<DisjointBlocks<MemtableBlock>>| BlockRunLookup { row: row.clone(), block: 0, place: 0 };
+        non_empty_runs(&rows.read()).filter(|row| !row.overlapping(span).is_empty()).map(lookup).collect()
     }
 
     /// The pairs of `span` as of `batch`: one source for each row that overlaps it.
@@ -123,5 +141,35 @@ impl KeyspaceBlocks {
         let row = Arc::clone(&self.0.get()?.read()[0]);
         let bytes: u64 = row.iter().map(|stamped| stamped.block.bytes().len() as u64).sum();
         Some(Span { start: row.first()?.span().start, end: row.last()?.span().end }).filter(|_| bytes >= least)
+    }
+}
+
+/// Looks up ascending keys in one row of blocks.
+pub(super) struct BlockRunLookup {
+    row: Arc<DisjointBlocks<MemtableBlock>>,
+    /// The keys of earlier blocks, and those at earlier places of this one, are below the next key.
+    block: usize,
+    place: usize,
+}
+
+impl BlockRunLookup {
+    /// The value of `key` in this row as of `batch`.
+    #[inline]
+    pub(super) fn get(&mut self, key: &[u8], batch: u64) -> Option<VersionedWrite> {
+        if self.row.get(self.block)?.last_key() < key {
+            self.block += self.row[self.block..].partition_point(|stamped| stamped.last_key() < key);
+            self.place = 0;
+        }
+        let stamped = self.row.get(self.block).filter(|stamped| stamped.batch <= batch)?;
+        // The block's last key is not below `key`, so the steps stay within it.
+        for _ in 0..=MAX_LOOKUP_STEPS {
+            match stamped.block.key(self.place).cmp(key) {
+                Ordering::Less => self.place += 1,
+                Ordering::Equal => return Some(stamped.write_at(self.place)),
+                Ordering::Greater => return None,
+            }
+        }
+        self.place = stamped.find(key)?;
+        Some(stamped.write_at(self.place))
     }
 }

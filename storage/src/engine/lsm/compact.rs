@@ -10,8 +10,7 @@
 use super::choose::{Compaction, due_compactions};
 use super::cursor::MergeInputEntry;
 use super::inventory::InventoryEdit;
-use super::table::{TableSeriesWriter, table_error};
-use super::table_cursor::TableCursor;
+use super::table::{TableCursor, TableSeriesWriter, table_error};
 use super::version::{LiveTable, Version};
 use super::{LsmEngine, NewTable};
 use crate::Error;

@@ -15,8 +15,7 @@ use super::dead_spans::SpanSkippingView;
 use super::memtable::MemtableIter;
 use super::runs::{LaneSegment, SegmentWalk};
 use super::scan::VersionedWrite;
-use super::table::BlockAdmission;
-use super::table_cursor::TableCursor;
+use super::table::{BlockAdmission, TableCursor};
 use crate::engine::{Pair, SpanCursor};
 use crate::sorted::SortedBlock;
 use crate::{Error, Keyspace, Span, invariant};
@@ -106,7 +105,7 @@ impl MergeInput {
             return self.advance_walk(Some(key));
         }
         match &mut self.input {
-            MergeInputCursor::Tables(tables) => tables.skip_blocks_below(key),
+            MergeInputCursor::Tables(tables) => tables.skip_to(&mut self.entry, key)?,
             MergeInputCursor::Blocks { current, rest } => {
                 while let Some((block, places, batch)) = current {
                     places.start = places.start.max(block.count_below(key));

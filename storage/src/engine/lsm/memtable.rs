@@ -13,7 +13,7 @@
 //!
 //! One thread writes. Readers hold the lock of a single key for as long as it takes to copy a reference.
 
-use super::blocks::KeyspaceBlocks;
+use super::blocks::{BlockRunLookup, KeyspaceBlocks};
 use super::cursor::{BlockPart, MergeInputEntry};
 use super::sample::WriteSamples;
 use super::scan::{self, VersionedWrite};
@@ -63,6 +63,27 @@ pub(super) enum LookupResult {
     Nothing,
     /// The requested version was dropped, since newer ones are published.
     Overwritten,
+}
+
+impl LookupResult {
+    /// The result of a skip list, or else the write of a block.
+    #[inline]
+    pub(super) fn or_in_block(self, in_block: Option<VersionedWrite>) -> LookupResult {
+        match (self, in_block) {
+            (LookupResult::Nothing, Some(written)) => LookupResult::InBlock(written.value),
+            (found, _) => found,
+        }
+    }
+
+    /// The value, for a reader whose view keeps the versions that it sees.
+    #[inline]
+    pub(super) fn into_value_in_view(self) -> Result<Option<Bytes>, Error> {
+        match self {
+            LookupResult::Value(value) | LookupResult::InBlock(value) => Ok(value),
+            LookupResult::Nothing => Ok(None),
+            LookupResult::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
+        }
+    }
 }
 
 impl Versions {
@@ -273,11 +294,24 @@ impl Memtable {
     pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64, batch: u64) -> LookupResult {
         let in_block = self.blocks[keyspace as usize].get(key, batch);
         let since = in_block.as_ref().map_or(0, |written| written.batch);
-        let entry = self.filter.may_have(keyspace, hash).then(|| self.maps[keyspace as usize].get(key)).flatten();
-        match (entry.map_or(LookupResult::Nothing, |entry| entry.value().lock().as_of(batch, since)), in_block) {
-            (LookupResult::Nothing, Some(written)) => LookupResult::InBlock(written.value),
-            (found, _) => found,
-        }
+        let listed = if self.may_list(keyspace, hash) {
+            self.get_listed(keyspace, key, batch, since)
+        } else {
+            LookupResult::Nothing
+        };
+        listed.or_in_block(in_block)
+    }
+
+    /// Whether the skip list may have the key with this [`table::hash`].
+    #[inline]
+    pub(super) fn may_list(&self, keyspace: Keyspace, hash: u64) -> bool {
+        self.filter.may_have(keyspace, hash)
+    }
+
+    /// The skip list's version of a key as of `batch`, unless it was written before the batch `since`.
+    pub(super) fn get_listed(&self, keyspace: Keyspace, key: &[u8], batch: u64, since: u64) -> LookupResult {
+        let entry = self.maps[keyspace as usize].get(key);
+        entry.map_or(LookupResult::Nothing, |entry| entry.value().lock().as_of(batch, since))
     }
 
     pub(super) fn has_entry(&self, keyspace: Keyspace, key: &[u8]) -> bool {
@@ -311,6 +345,16 @@ impl Memtable {
     ) -> (Vec<Vec<BlockPart>>, Box<MemtableIter>) {
         let list = Box::new(MemtableIter::new(self.clone(), keyspace, span, false, batch));
         (self.blocks[keyspace as usize].parts(span, batch), list)
+    }
+
+    /// Like `cursor_inputs`, for lookups of ascending keys.
+    pub(super) fn lookup_inputs(
+        self: &Arc<Self>,
+        keyspace: Keyspace,
+        span: &Span,
+        batch: u64,
+    ) -> (Vec<BlockRunLookup>, MemtableIter) {
+        (self.blocks[keyspace as usize].lookups(span), MemtableIter::new(self.clone(), keyspace, span, false, batch))
     }
 
     /// The number of versions of all keys.
@@ -392,16 +436,39 @@ impl MemtableIter {
 
     /// Skips the entries below `key` in an ascending walk.
     pub(super) fn skip_to(&mut self, key: &[u8]) {
+        self.skip_ready_below(key);
+        if self.ready.len() == 0 && !self.done {
+            self.low = Bound::Included(MemtableKey::from_slice(key));
+            self.step = FIRST_SCAN_BATCH_ENTRIES;
+        }
+    }
+
+    fn skip_ready_below(&mut self, key: &[u8]) {
         while let Some(&(key_len, _)) = self.ready.as_slice().first()
             && self.keys[..key_len] < *key
         {
             self.ready.next();
             self.keys.advance(key_len);
         }
-        if self.ready.len() == 0 && !self.done {
-            self.low = Bound::Included(MemtableKey::from_slice(key));
-            self.step = FIRST_SCAN_BATCH_ENTRIES;
+    }
+
+    /// Like [`Memtable::get_listed`], from the entries that an ascending walk has read; `None` if they end before `key`.
+    pub(super) fn find_ready(&mut self, key: &[u8], since: u64) -> Option<LookupResult> {
+        self.skip_ready_below(key);
+        match self.ready.as_slice().first() {
+            Some((key_len, written)) if self.keys[..*key_len] == *key && written.batch >= since => {
+                Some(LookupResult::Value(written.value.clone()))
+            }
+            None if !self.done => None,
+            _ => Some(LookupResult::Nothing),
         }
+    }
+
+    /// Replaces the entries that an ascending walk has read by so many from `key` on.
+    pub(super) fn read_from(&mut self, key: &[u8], entries: usize) {
+        self.low = Bound::Included(MemtableKey::from_slice(key));
+        self.step = entries;
+        self.refill();
     }
 
     /// Like [`Iterator::next`], into the entry of a lane; `false` at the end.

@@ -15,18 +15,17 @@
 //! | `memtable.rs` | the newest writes; forgets what was overwritten |
 //! | `blocks.rs` | sorted blocks that a memtable keeps intact |
 //! | `views.rs` | which views are open, so that the memtable keeps what they see |
-//! | `read_view.rs` | reads through such a view |
+//! | `layers.rs`, `read_view.rs` | the memtables and tables of one moment, and reads through such a view |
 //! | `scan.rs` | merges memtables and tables for a span |
 //! | `cursor.rs` | merges them for ascending scans of Data, with values that stay in their blocks |
 //! | `run_cursor.rs`, `runs.rs` | lend many rows at once, from a block or from a cached segment |
-//! | `table_cursor.rs`, `reverse_cursor.rs` | read tables in ascending and in descending order |
-//! | `table_blocks.rs`, `data_block.rs` | find and load the blocks of a table, and parse one |
+//! | `key_cursor.rs` | looks up many ascending keys |
 //! | `dead_spans.rs` | stores the spans of deleted keys, and scans past them |
 //! | `sample.rs` | estimates the size of a span without reading it |
 //! | `flush.rs` | flushes memtables, ingests sorted runs, discards whole spans |
 //! | `choose.rs`, `compact.rs` | which tables to compact, and the compaction |
 //! | `space.rs` | compacts in steps, or not at all, where the disk has little room |
-//! | `table.rs` | table files, by lsm-tree |
+//! | `table/` | table files: writing them, and lookups and cursors in one |
 //! | `inventory.rs`, `manifest.rs` | which tables there are, as data and on disk |
 //! | `version.rs` | the open tables of one moment, for readers |
 //! | `newest.rs` | the greatest version ID in each table, as a hint |
@@ -49,17 +48,17 @@ mod choose;
 mod compact;
 mod cursor;
 mod damage;
-mod data_block;
 mod dead_spans;
 mod files;
 mod flush;
 mod inventory;
+mod key_cursor;
+mod layers;
 mod manifest;
 mod memtable;
 mod newest;
 mod pace;
 mod read_view;
-mod reverse_cursor;
 mod run_cursor;
 mod runs;
 mod sample;
@@ -67,8 +66,6 @@ mod scan;
 mod scrub;
 mod space;
 mod table;
-mod table_blocks;
-mod table_cursor;
 #[cfg(test)]
 mod tests;
 mod version;
@@ -79,6 +76,7 @@ use self::cursor::SeekingCursor;
 use self::dead_spans::DescendingLiveScan;
 use self::files::{DiskFiles, FileOperations};
 use self::inventory::{InventoryEdit, TableInventory};
+use self::layers::Layers;
 use self::manifest::Manifest;
 use self::memtable::{LookupResult, Memtable};
 use self::pace::WriteThrottle;
@@ -114,6 +112,8 @@ use std::sync::{Arc, OnceLock, PoisonError};
 const MANIFEST: &str = "manifest";
 /// The level of a new table until it is installed, when the other tables determine its real level.
 const UNASSIGNED_LEVEL: u8 = u8::MAX;
+/// The row cache notes the absence of a key only if the filters of more tables than this had to be asked.
+const MAX_CHEAP_FILTERS: usize = 2;
 
 /// Thresholds in bytes. They affect when work happens, never the results of reads; tests make them small.
 #[derive(Clone, Copy, Debug)]
@@ -185,15 +185,6 @@ pub struct LsmEngine {
     failure: OnceLock<Error>,
     /// Locked while the engine is open: a restarted node may open it before the last reader of the old one is gone.
     _lock: File,
-}
-
-/// The memtables and tables that a reader consults, newest first.
-#[derive(Clone, Default)]
-struct Layers {
-    active: Arc<Memtable>,
-    /// The memtable that is being flushed.
-    sealed: Option<Arc<Memtable>>,
-    tables: Arc<Version>,
 }
 
 /// The inventory of tables, and the manifest that records it.
@@ -352,28 +343,6 @@ impl LsmEngine {
     }
 }
 
-impl Layers {
-    fn get_in(&self, view: &OpenView, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        match self.get(keyspace, key, view.batch)? {
-            LookupResult::Value(value) | LookupResult::InBlock(value) => Ok(value),
-            LookupResult::Nothing => Ok(None),
-            LookupResult::Overwritten => Err(Error::Poisoned("a version that a view sees was dropped".into())),
-        }
-    }
-
-    /// Looks up `key` as of `batch`.
-    fn get(&self, keyspace: Keyspace, key: &[u8], batch: u64) -> Result<LookupResult, Error> {
-        let hash = table::hash(key);
-        for memtable in [Some(&self.active), self.sealed.as_ref()].into_iter().flatten() {
-            match memtable.get(keyspace, key, hash, batch) {
-                LookupResult::Nothing => {}
-                found => return Ok(found),
-            }
-        }
-        Ok(self.tables.get(keyspace, key, hash)?.map_or(LookupResult::Nothing, LookupResult::Value))
-    }
-}
-
 impl TableSet {
     fn open(path: &Path, tables: &Arc<TableDirectory>, files: Arc<dyn FileOperations>) -> Result<TableSet, Error> {
         if !path.exists() {
@@ -427,10 +396,13 @@ impl Engine for LsmEngine {
             if let Some(known) = recall.and_then(|recall| recall.get(key, batch)) {
                 return Ok(known);
             }
-            let value = match self.layers().get(keyspace, key, batch)? {
+            let layers = self.layers();
+            let is_in_few_tables = || layers.tables.candidates(keyspace, key).nth(MAX_CHEAP_FILTERS).is_none();
+            let value = match layers.get(keyspace, key, batch)? {
                 LookupResult::Overwritten => continue,
-                // Finding it again costs less than a copy for the cache.
+                // Finding these again costs less than an entry in the cache.
                 LookupResult::InBlock(value) => return Ok(value),
+                LookupResult::Nothing if recall.is_none() || is_in_few_tables() => return Ok(None),
                 LookupResult::Value(value) => value,
                 LookupResult::Nothing => None,
             };

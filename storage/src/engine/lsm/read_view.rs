@@ -1,9 +1,10 @@
 //! A read view of the engine: its layers, up to one batch.
 
 use super::Layers;
+use super::key_cursor::LayersKeyCursor;
 use super::scan::SpanScan;
 use super::views::OpenView;
-use crate::engine::{EngineView, Pairs};
+use crate::engine::{EngineView, KeyCursor, Pairs};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -27,6 +28,10 @@ impl EngineView for LsmView {
 
     fn get(&self, keyspace: Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.layers.get_in(&self.view, keyspace, key)
+    }
+
+    fn key_cursor(&self, keyspace: Keyspace, span: &Span) -> Option<Box<dyn KeyCursor>> {
+        Some(Box::new(LayersKeyCursor::new(self.layers.clone(), self.view.clone(), keyspace, span)))
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {

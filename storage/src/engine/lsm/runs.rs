@@ -9,8 +9,7 @@
 //! segment, a run ends with its block at the latest.
 
 use super::cursor::{BlockPart, MergeInputEntry};
-use super::table::{BlockAdmission, Table};
-use super::table_cursor::{TableCursor, TablePosition};
+use super::table::{BlockAdmission, Table, TableCursor, TablePosition};
 use crate::engine::Run;
 use crate::engine::segment::{
     EntryVisitor, Segment, SegmentCache, SegmentEntries, SegmentName, SegmentOrigin, split_plain_row,

@@ -1,15 +1,12 @@
 //! Samples of a span that read none of its data: tables are sampled by their index, memtables while they are written.
 
 use super::LsmEngine;
-use super::table::block_bytes;
+use super::table::{Table, block_bytes, index_reader, malformed_block_error};
 use crate::engine::sample::{KeySample, merge_neighbours};
 use crate::{Error, Keyspace, Span, sorted};
 use bytes::Bytes;
-use lsm_tree::table::block::decoder::ParsedItem;
-use lsm_tree::table::{Block, IndexBlock};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::ops::Bound;
 
 /// Bytes of a memtable that one sample stands for, on average.
@@ -60,18 +57,19 @@ impl WriteSamples {
 }
 
 /// Samples a table by the top level of its index, ascending.
-pub(super) fn sample_table_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<KeySample>> {
-    let (file, metadata) = (File::open(table.path.as_path())?, &table.metadata);
-    let index = IndexBlock::new(Block::from_file(&file, table.regions.tli, metadata.index_block_compression)?);
-    let key_bytes = index.as_slice().len() / index.len().max(1);
+pub(super) fn sample_table_index(table: &Table) -> lsm_tree::Result<Vec<KeySample>> {
+    let metadata = &table.inner()?.metadata;
+    let top = table.top_index()?;
+    let index = index_reader(top)?;
+    let key_bytes = top.len() / index.count();
     // Tables of earlier releases have small blocks whatever their keys, and then few entries in each.
     let entries = metadata.item_count / metadata.data_block_count.max(1);
     let block = block_bytes(key_bytes).min((entries as usize * key_bytes).max(block_bytes(0)));
     let total = (metadata.data_block_count * block as u64).max(metadata.file_size);
-    let bytes = total / index.len().max(1) as u64;
+    let bytes = total / index.count() as u64;
     // The keys are copied, so that they do not keep the whole index in memory.
-    let keys = index.iter().map(|entry| Bytes::copy_from_slice(entry.materialize(index.as_slice()).end_key()));
-    let mut samples = keys.map(|key| KeySample { key, bytes }).collect();
+    let sample = |number| Some(KeySample { key: Bytes::copy_from_slice(&top[index.entry(number)?.last_key]), bytes });
+    let mut samples = (0..index.count()).map(sample).collect::<Option<Vec<_>>>().ok_or_else(malformed_block_error)?;
     merge_neighbours(
         &mut samples,
         (total / MAX_SAMPLES_PER_TABLE).max(key_bytes as u64 * MIN_SAMPLE_BYTES_PER_KEY_BYTE),

@@ -1,8 +1,7 @@
 //! Reading a span: memtables and tables, merged, newest versions only.
 
 use super::cursor::MergeInputEntry;
-use super::reverse_cursor::ReverseCursor;
-use super::table_cursor::TableCursor;
+use super::table::{ReverseCursor, TableCursor};
 use super::version::TableRun;
 use super::{Layers, OpenView};
 use crate::engine::Pair;

@@ -7,11 +7,12 @@
 //! A key has at most one version in a table. What an older view needs is in the tables that it holds.
 
 use super::inventory::{TableInventory, TableRecord};
-use super::table::{self, Table};
+use super::table::{self, KeyEntry, Table, TableLookup};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 /// Levels of a keyspace.
@@ -26,7 +27,8 @@ pub(super) struct LiveTable {
 
 impl LiveTable {
     /// Whether `key` is in the part of the table's span that is still in use.
-    fn may_hold(&self, key: &[u8]) -> bool {
+    #[inline]
+    pub(super) fn may_hold(&self, key: &[u8]) -> bool {
         let record = &self.record;
         let reaches = record.smallest.as_slice() <= key && key <= record.greatest.as_slice();
         reaches && !record.gone.iter().any(|gone| gone.contains(key))
@@ -96,20 +98,19 @@ impl Version {
         self.keyspaces.iter().map(|levels| levels[0].len()).max().unwrap_or(0)
     }
 
-    /// Looks up a key in the newest table that has it: its value, or `Some(None)` if it was deleted. `hash` is the
-    /// key's [`table::hash`].
-    pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64) -> Result<Option<Option<Bytes>>, Error> {
+    /// The entry of a key in the newest table that has one. `hash` is the key's [`table::hash`].
+    pub(super) fn get(&self, keyspace: Keyspace, key: &[u8], hash: u64) -> Result<KeyEntry<Bytes>, Error> {
         for placed in self.candidates(keyspace, key) {
-            let found = placed.table.get(key, hash)?;
-            if found.is_some() {
-                return Ok(found);
+            match TableLookup::default().get(&placed.table, key, hash)? {
+                KeyEntry::Missing => {}
+                found => return Ok(found),
             }
         }
-        Ok(None)
+        Ok(KeyEntry::Missing)
     }
 
     /// The tables that may hold `key`, newest first.
-    fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a LiveTable> {
+    pub(super) fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a LiveTable> {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
         let sorted = sorted.iter().filter_map(|level| level.get(seek_table(level, key)));
         newest_first.iter().chain(sorted).filter(|placed| placed.may_hold(key))
@@ -121,7 +122,7 @@ impl Version {
             return true;
         }
         self.bytes[keyspace as usize] < self.small
-            && matches!(self.get(keyspace, key, table::hash(key)), Ok(None | Some(None)))
+            && matches!(self.get(keyspace, key, table::hash(key)), Ok(KeyEntry::Missing | KeyEntry::Deletion))
     }
 
     /// Whether no table below `level` covers `key`, so that a deletion in that level has nothing to hide.
@@ -132,20 +133,31 @@ impl Version {
 
     /// The tables to read for `span`: each run is sorted, and a key is in each run once at most. An earlier run has its newer version.
     pub(super) fn runs(&self, keyspace: Keyspace, span: &Span) -> Vec<TableRun> {
-        let [newest_first, sorted @ ..] = self.levels(keyspace);
-        let parts = |placed: &LiveTable| {
-            let table = placed.table.clone();
-            placed.record.undiscarded_parts(span).into_iter().map(move |part| (table.clone(), part))
+        let levels = self.levels(keyspace);
+        let run = |(level, places): (usize, Range<usize>)| {
+            let mut run = Vec::with_capacity(places.len());
+            for LiveTable { table, record } in &levels[level][places] {
+                if record.gone.is_empty() {
+                    run.push((table.clone(), span.clone()));
+                } else {
+                    run.extend(record.undiscarded_parts(span).into_iter().map(|part| (table.clone(), part)));
+                }
+            }
+            run
         };
-        let overlapping = |placed: &&LiveTable| placed.record.overlaps(span);
-        let mut runs: Vec<TableRun> =
-            newest_first.iter().filter(overlapping).map(|placed| parts(placed).collect()).collect();
-        runs.extend(sorted.iter().map(|level| {
-            let from = seek_table(level, &span.start);
-            level[from..].iter().take_while(overlapping).flat_map(parts).collect()
-        }));
-        runs.retain(|run| !run.is_empty());
-        runs
+        self.run_places(keyspace, span).map(run).filter(|run| !run.is_empty()).collect()
+    }
+
+    /// The runs of tables that overlap `span`, newest first: the level of each, and the places of its tables there.
+    pub(super) fn run_places(&self, keyspace: Keyspace, span: &Span) -> impl Iterator<Item = (usize, Range<usize>)> {
+        let [newest_first, sorted @ ..] = self.levels(keyspace);
+        let overlapping = newest_first.iter().enumerate().filter(|(_, placed)| placed.record.overlaps(span));
+        let sorted = sorted.iter().enumerate().filter_map(|(above, level)| {
+            let start = seek_table(level, &span.start);
+            let count = level[start..].iter().take_while(|placed| placed.record.smallest < span.end).count();
+            (count > 0).then_some((above + 1, start..start + count))
+        });
+        overlapping.map(|(place, _)| (0, place..place + 1)).chain(sorted)
     }
 
     /// Splits off the first part of `rest`, or the last, that overlaps at most two tables of each sorted level. `None` if `rest`
@@ -180,6 +192,6 @@ impl Version {
 }
 
 /// The index of the first table of a sorted level that ends at or after `key`.
-fn seek_table(level: &[LiveTable], key: &[u8]) -> usize {
+pub(super) fn seek_table(level: &[LiveTable], key: &[u8]) -> usize {
     level.partition_point(|placed| placed.record.greatest.as_slice() < key)
 }

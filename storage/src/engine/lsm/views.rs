@@ -35,6 +35,17 @@ impl OpenViews {
     }
 }
 
+impl Clone for OpenView {
+    fn clone(&self) -> OpenView {
+        let mut views = self.views.0.lock();
+        let Ok(at) = views.binary_search_by_key(&self.batch, |(open, _)| *open) else {
+            unreachable!("an open view is listed")
+        };
+        views[at].1 += 1;
+        OpenView { batch: self.batch, views: self.views.clone() }
+    }
+}
+
 impl Drop for OpenView {
     fn drop(&mut self) {
         let mut views = self.views.0.lock();

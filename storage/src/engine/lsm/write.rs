@@ -94,8 +94,10 @@ impl LsmEngine {
         active.begin_batch(batch, bytes);
         for (keyspace, block) in blocks {
             if *keyspace == Keyspace::Data {
-                self.recall.evict_keys(block.keys());
-                block.pairs().for_each(|(key, value)| editor.before_write(key, Some(value)));
+                for (key, value) in block.pairs() {
+                    self.recall.update(key, Some(value), batch);
+                    editor.before_write(key, Some(value));
+                }
             }
             active.write_block(*keyspace, block, batch, &writer.views);
         }

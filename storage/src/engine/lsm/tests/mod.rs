@@ -2,6 +2,7 @@
 
 mod damage;
 mod dying;
+mod lookups;
 mod model;
 mod rewrites;
 mod small;

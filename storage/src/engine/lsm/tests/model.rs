@@ -182,12 +182,25 @@ impl Run {
         for key in BTreeSet::from_iter(self.model.keys().map(|(_, key)| key).filter(|key| span.contains(key))) {
             assert_eq!(live.get(key)?.map(Vec::from).as_ref(), self.model.get(&(Keyspace::Data, key.clone())));
         }
+        self.views.push((engine.view(), self.model.clone()));
         for (view, model) in std::mem::take(&mut self.views) {
-            let mut lookup = SortedLookup::new(view.as_ref(), keyspace, span.clone());
-            for key in self.keys_in(&span) {
-                assert_eq!(lookup.get(&key)?.map(Vec::from).as_ref(), model.get(&(keyspace, key)));
-            }
+            (0..4).try_for_each(|_| self.compare_lookups(view.as_ref(), &model))?;
             assert_eq!(of_view(view.as_ref())?, model, "a view has changed");
+        }
+        Ok(())
+    }
+
+    /// Looks up ascending keys, from a few to all.
+    fn compare_lookups(&mut self, view: &dyn EngineView, model: &Model) -> Result<(), Error> {
+        let keyspace = self.keyspace();
+        let span = if self.below(2) == 0 { self.span() } else { Span::new([], [0xff; 9]) };
+        let keys = (0..=self.below(12)).flat_map(|_| self.keys_in(&span)).collect::<BTreeSet<_>>();
+        let mut lookup = SortedLookup::new(view, keyspace, span);
+        for key in keys {
+            // A key may be asked for twice.
+            for _ in 0..=self.below(8) / 7 {
+                assert_eq!(lookup.get(&key)?.map(Vec::from).as_ref(), model.get(&(keyspace, key.clone())));
+            }
         }
         Ok(())
     }

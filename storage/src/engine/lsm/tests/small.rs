@@ -1,6 +1,7 @@
 //! Individual guarantees of the engine, one test each.
 
 use crate::engine::lsm::LsmEngine;
+use crate::engine::lsm::table::index_reader;
 use crate::engine::{Engine, EngineSettings, EngineTask, Op};
 use crate::{Error, Keyspace, Span};
 use std::path::Path;
@@ -286,7 +287,7 @@ fn scans_begin_and_end_anywhere_in_blocks_and_in_parts_of_the_index() {
         let layers = engine.layers();
         let table = &layers.tables.all().next().unwrap().table;
         assert_eq!(table.inner().unwrap().regions.index.is_some(), is_partitioned);
-        assert!(table.top_index().unwrap().len() > 3);
+        assert!(index_reader(table.top_index().unwrap()).unwrap().count() > 3);
 
         let short = (0..KEYS + 2).map(|start| (start, start + 1 + start % 5));
         for (start, end) in short.chain((0..KEYS).step_by(997).map(|start| (start, 2 * start + 500))) {

@@ -1,4 +1,12 @@
-//! Sorted tables, one file each: lsm-tree writes them and looks keys up.
+//! Sorted tables, one file each. lsm-tree writes them, and reads them for compactions; all other reads are our own.
+//!
+//! | file | what it does |
+//! |---|---|
+//! | `lookup.rs` | looks up one key, or many ascending ones |
+//! | `cursor.rs`, `reverse_cursor.rs` | read entries in ascending and in descending order |
+//! | `block_cursor.rs` | finds blocks in the index, and loads them |
+//! | `block_format.rs` | parses blocks |
+//! | `writer.rs` | writes tables |
 //!
 //! A table's filter and index are each one piece that stays in memory while the table is open, until those of all
 //! tables reach their memory budget. Later tables write them in parts of 4 KiB, which are cached like any block: an
@@ -10,21 +18,34 @@
 //! A table that the manifest does not list is dropped with its last reader. Its file is removed by the next flush,
 //! compaction or idle checkpoint, never by a reader.
 
+mod block_cursor;
+mod block_format;
+mod cursor;
+mod lookup;
+mod reverse_cursor;
+#[cfg(test)]
+mod tests;
+mod writer;
+
+pub(super) use self::block_cursor::index_reader;
+pub(super) use self::block_format::KeyEntry;
+pub(super) use self::cursor::{TableCursor, TablePosition};
+pub(super) use self::lookup::TableLookup;
+pub(super) use self::reverse_cursor::ReverseCursor;
+pub(super) use self::writer::{NewTable, TableSeriesWriter};
+
 use super::damage::DamagedTables;
 use super::files::FileOperations;
 use super::inventory::TableRecord;
-use super::{SizeThresholds, UNASSIGNED_LEVEL, newest, sample};
+use super::{SizeThresholds, newest, sample};
 use crate::engine::misses::RecentMisses;
 use crate::engine::{BlockLoadCounts, KeySample};
 use crate::{Error, Keyspace, descriptors};
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
-use lsm_tree::table::filter::BloomConstructionPolicy;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
-use lsm_tree::table::{Block, BlockOffset, IndexBlock, Scanner, Writer};
-use lsm_tree::{
-    Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId, InternalValue, Metrics, SeqNo, UserKey,
-};
+use lsm_tree::table::{Block, BlockHandle, BlockOffset, Scanner};
+use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId};
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::ErrorKind;
@@ -35,8 +56,6 @@ use std::sync::{Arc, OnceLock};
 
 /// Bytes after which a block of short keys is closed, and a part of an index or a filter.
 const BLOCK_BYTES: usize = 4 << 10;
-/// The block size for old versions, which are only scanned and rarely read: larger blocks are cheaper to write.
-const HISTORY_BLOCK_BYTES: usize = 16 << 10;
 /// A block takes at least this many times the bytes of its key in the index; a part of the index twice as many.
 const KEYS_PER_BLOCK: usize = 16;
 /// Extension of a table's file.
@@ -60,10 +79,8 @@ pub(super) struct TableDirectory {
     /// any size.
     other_blocks: Arc<Cache>,
     misses: RecentMisses,
-    /// lsm-tree counts the blocks of lookups. Scans load theirs without it.
-    lookups: Arc<Metrics>,
-    scanned_from_files: AtomicU64,
-    scanned_from_cache: AtomicU64,
+    blocks_from_files: AtomicU64,
+    blocks_from_cache: AtomicU64,
     open_files: Arc<DescriptorTable>,
     next: AtomicU64,
     /// Bytes of the filters and indexes that stay in memory while their tables are open, and the budget for them.
@@ -90,9 +107,8 @@ impl TableDirectory {
             data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE_DIVISOR)),
             other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE_DIVISOR)),
             misses: RecentMisses::new((cache_bytes / BLOCK_BYTES as u64).min(MAX_REMEMBERED_MISSES) as usize),
-            lookups: Arc::default(),
-            scanned_from_files: AtomicU64::new(0),
-            scanned_from_cache: AtomicU64::new(0),
+            blocks_from_files: AtomicU64::new(0),
+            blocks_from_cache: AtomicU64::new(0),
             open_files: Arc::new(DescriptorTable::new(descriptors::open_table_limit(descriptors::limit()))),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
@@ -104,8 +120,8 @@ impl TableDirectory {
 
     pub(super) fn block_loads(&self) -> BlockLoadCounts {
         BlockLoadCounts {
-            read: self.lookups.block_load_io_count() as u64 + self.scanned_from_files.load(Ordering::Relaxed),
-            cached: self.lookups.block_load_cached_count() as u64 + self.scanned_from_cache.load(Ordering::Relaxed),
+            read: self.blocks_from_files.load(Ordering::Relaxed),
+            cached: self.blocks_from_cache.load(Ordering::Relaxed),
         }
     }
 
@@ -129,6 +145,10 @@ impl TableDirectory {
         self.directory.join(format!("{id}.{EXTENSION}"))
     }
 
+    fn block_cache(&self, keyspace: Keyspace) -> &Arc<Cache> {
+        if matches!(keyspace, Keyspace::Data | Keyspace::Values) { &self.data_blocks } else { &self.other_blocks }
+    }
+
     /// Opens a table that the manifest names.
     pub(super) fn open(
         self: &Arc<TableDirectory>,
@@ -136,19 +156,31 @@ impl TableDirectory {
         keyspace: Keyspace,
         checksum: u128,
     ) -> Result<Arc<Table>, Error> {
-        let blocks =
-            if matches!(keyspace, Keyspace::Data | Keyspace::Values) { &self.data_blocks } else { &self.other_blocks };
         let path = self.path(id);
         let open = || {
-            let (blocks, files) = (blocks.clone(), Some(self.open_files.clone()));
-            let (checksum, lookups) = (Checksum::from_raw(checksum), self.lookups.clone());
-            lsm_tree::Table::recover(path.clone(), checksum, 0, TREE_ID, blocks, files, true, true, lookups)
+            let blocks = self.block_cache(keyspace).clone();
+            let files = Some(self.open_files.clone());
+            let checksum = Checksum::from_raw(checksum);
+            // lsm-tree lends the filter that it keeps, but not the index.
+            let (pin_filter, pin_index) = (true, false);
+            let table = lsm_tree::Table::recover(
+                path.clone(),
+                checksum,
+                0,
+                TREE_ID,
+                blocks,
+                files,
+                pin_filter,
+                pin_index,
+                Arc::default(),
+            )?;
+            TableFile::read_top_levels(table)
         };
         // lsm-tree asserts some of what it reads from a table's metadata: a panic here is damage.
         let opened = catch_unwind(AssertUnwindSafe(open));
         let opened = opened.map_err(|_| Error::Damaged(format!("{} cannot be opened", path.display())))?;
-        let inner = opened.map_err(|error| table_error(error, &path, "opening"))?;
-        Ok(self.table(id, keyspace, checksum, Some(inner)))
+        let opened = opened.map_err(|error| table_error(error, &path, "opening"))?;
+        Ok(self.table(id, keyspace, checksum, Some(opened)))
     }
 
     /// A table that the manifest names and that cannot be opened: every read of it fails.
@@ -163,20 +195,19 @@ impl TableDirectory {
         id: u64,
         keyspace: Keyspace,
         checksum: u128,
-        inner: Option<lsm_tree::Table>,
+        opened: Option<TableFile>,
     ) -> Arc<Table> {
         self.unused.lock().retain(|unused| *unused != id);
-        let resident = inner.as_ref().map_or(0, resident_bytes);
+        let resident = opened.as_ref().map_or(0, TableFile::resident_bytes);
         self.resident.fetch_add(resident, Ordering::Relaxed);
         Arc::new(Table {
             id,
             keyspace,
             checksum,
-            inner,
+            opened,
             tables: self.clone(),
             resident,
             in_use: AtomicBool::new(true),
-            top_index: OnceLock::new(),
             samples: OnceLock::new(),
             newest_id: AtomicU64::new(newest::UNKNOWN_NEWEST_ID),
         })
@@ -192,10 +223,36 @@ impl TableDirectory {
     }
 }
 
-/// The bytes of a table's filter and index, or of their top levels. The index counts twice; see [`Table::top_index`].
-fn resident_bytes(table: &lsm_tree::Table) -> u64 {
-    let filter = table.regions.filter_tli.map_or(table.pinned_filter_size(), |top| top.size() as usize);
-    (filter + 2 * table.pinned_block_index_size()) as u64
+/// The parts of a table's file that stay in memory.
+struct TableFile {
+    inner: lsm_tree::Table,
+    /// The index, or its top level.
+    top_index: Bytes,
+    /// The top level of a partitioned filter.
+    filter_index: Option<Bytes>,
+}
+
+impl TableFile {
+    fn read_top_levels(inner: lsm_tree::Table) -> lsm_tree::Result<TableFile> {
+        let file = File::open(inner.path.as_path())?;
+        let read = |handle| {
+            let block = Block::from_file(&file, handle, inner.metadata.index_block_compression)?;
+            check_block_type(&block, BlockType::Index).map(|()| Bytes::from(block.data))
+        };
+        let top_index = read(inner.regions.tli)?;
+        let filter_index = inner.regions.filter_tli.map(read).transpose()?;
+        Ok(TableFile { inner, top_index, filter_index })
+    }
+
+    /// lsm-tree keeps copies of its own of the top levels of a partitioned index and filter.
+    fn resident_bytes(&self) -> u64 {
+        let filter = self.filter_index.as_ref().map_or(self.inner.pinned_filter_size(), |top| 2 * top.len());
+        (filter + self.top_index.len() + self.inner.pinned_block_index_size()) as u64
+    }
+}
+
+fn check_block_type(block: &Block, expected: BlockType) -> lsm_tree::Result<()> {
+    if block.header.block_type == expected { Ok(()) } else { Err(malformed_table_error("a block has the wrong type")) }
 }
 
 fn list_table_numbers(directory: &Path) -> Result<Vec<u64>, Error> {
@@ -210,7 +267,7 @@ fn list_table_numbers(directory: &Path) -> Result<Vec<u64>, Error> {
     Ok(found)
 }
 
-/// When the cache takes a block that a scan has read.
+/// When the cache takes a block that was read from a file.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum BlockAdmission {
     AtOnce,
@@ -224,51 +281,53 @@ pub(super) struct Table {
     keyspace: Keyspace,
     checksum: u128,
     /// `None` if the file could not be opened.
-    inner: Option<lsm_tree::Table>,
+    opened: Option<TableFile>,
     tables: Arc<TableDirectory>,
     /// Bytes of its filter and index that are in memory.
     resident: u64,
     /// Whether the manifest lists the table, or may do so after a failure.
     in_use: AtomicBool,
-    top_index: OnceLock<IndexBlock>,
     samples: OnceLock<Vec<KeySample>>,
     /// No version in it has a greater ID.
     newest_id: AtomicU64,
 }
 
 impl Table {
-    /// Looks up a key: its value, `Some(None)` if it was deleted, or `None` if the table has no entry.
-    pub(super) fn get(&self, key: &[u8], hash: u64) -> Result<Option<Option<Bytes>>, Error> {
-        let found = self.inner().and_then(|inner| inner.get(key, SeqNo::MAX, hash));
-        let found = found.map_err(|error| self.error(error))?;
-        Ok(found.map(|found| (!found.is_tombstone()).then(|| found.value.into())))
-    }
-
     /// The number of entries that are deletions.
     pub(super) fn deletions(&self) -> u64 {
-        self.inner.as_ref().map_or(0, lsm_tree::Table::tombstone_count)
+        self.inner().map_or(0, lsm_tree::Table::tombstone_count)
     }
 
     /// The number of entries that are values.
     pub(super) fn values(&self) -> u64 {
-        self.inner.as_ref().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
+        self.inner().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
     }
 
-    /// The index, or its top level. lsm-tree does not lend its own copy, so the first scan reads another.
-    pub(super) fn top_index(&self) -> lsm_tree::Result<&IndexBlock> {
-        if let Some(index) = self.top_index.get() {
-            return Ok(index);
-        }
-        let inner = self.inner()?;
-        let block = Block::from_file(&*self.file()?, inner.regions.tli, inner.metadata.index_block_compression)?;
-        if block.header.block_type != BlockType::Index {
-            return Err(malformed_table_error("the index is no index block"));
-        }
-        Ok(self.top_index.get_or_init(|| IndexBlock::new(block)))
+    #[inline]
+    fn opened(&self) -> lsm_tree::Result<&TableFile> {
+        self.opened.as_ref().ok_or_else(|| malformed_table_error("the file could not be opened"))
     }
 
+    #[inline]
     pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
-        self.inner.as_ref().ok_or_else(|| malformed_table_error("the file could not be opened"))
+        Ok(&self.opened()?.inner)
+    }
+
+    /// The index, or its top level.
+    #[inline]
+    pub(super) fn top_index(&self) -> lsm_tree::Result<&Bytes> {
+        Ok(&self.opened()?.top_index)
+    }
+
+    #[inline]
+    fn has_partitioned_index(&self) -> lsm_tree::Result<bool> {
+        Ok(self.inner()?.regions.index.is_some())
+    }
+
+    /// The top level of the filter, if that is partitioned.
+    #[inline]
+    fn filter_index(&self) -> lsm_tree::Result<Option<&Bytes>> {
+        Ok(self.opened()?.filter_index.as_ref())
     }
 
     /// The number of the segment to which the block at this offset belongs.
@@ -281,26 +340,28 @@ impl Table {
     }
 
     /// The table's id in the caches of blocks and of open files.
-    pub(super) fn cache_id(&self) -> GlobalTableId {
+    fn cache_id(&self) -> GlobalTableId {
         (TREE_ID, self.id).into()
     }
 
-    /// A block that a scan needs, if the cache has it.
-    pub(super) fn cached_block(&self, offset: BlockOffset) -> lsm_tree::Result<Option<Block>> {
-        let block = self.inner()?.cache.get_block(self.cache_id(), offset);
-        let count = if block.is_some() { &self.tables.scanned_from_cache } else { &self.tables.scanned_from_files };
+    /// A block, if the cache has it. Otherwise the caller reads it from the file.
+    fn cached_block(&self, offset: BlockOffset) -> Option<Block> {
+        let block = self.tables.block_cache(self.keyspace).get_block(self.cache_id(), offset);
+        let count = if block.is_some() { &self.tables.blocks_from_cache } else { &self.tables.blocks_from_files };
         count.fetch_add(1, Ordering::Relaxed);
-        Ok(block)
+        block
     }
 
-    /// Offers the cache a block that a scan has read from the file.
-    pub(super) fn cache_block(
+    /// Checks the type of a block that was read from the file, offers it to the cache, and returns its bytes.
+    fn cache_block(
         &self,
         offset: BlockOffset,
-        block: &Block,
+        block: Block,
+        block_type: BlockType,
         admission: BlockAdmission,
-    ) -> lsm_tree::Result<()> {
-        let cache = &self.inner()?.cache;
+    ) -> lsm_tree::Result<Bytes> {
+        check_block_type(&block, block_type)?;
+        let cache = self.tables.block_cache(self.keyspace);
         let place = [self.id, *offset].map(u64::to_le_bytes);
         let is_repeat =
             self.keyspace == Keyspace::Data && self.tables.misses.record_and_check_repeat(hash(place.as_flattened()));
@@ -311,7 +372,20 @@ impl Table {
             // A lookup marks the block as used.
             drop(cache.get_block(self.cache_id(), offset));
         }
-        Ok(())
+        Ok(block.data.into())
+    }
+
+    /// A part of the index or of the filter, through the cache.
+    fn load_part(&self, handle: BlockHandle, block_type: BlockType) -> lsm_tree::Result<Bytes> {
+        if let Some(block) = self.cached_block(handle.offset()) {
+            return Ok(block.data.into());
+        }
+        let compression = match block_type {
+            BlockType::Filter => CompressionType::None,
+            _ => self.inner()?.metadata.index_block_compression,
+        };
+        let block = Block::from_file(&*self.file()?, handle, compression)?;
+        self.cache_block(handle.offset(), block, block_type, BlockAdmission::AtOnce)
     }
 
     /// The open file.
@@ -329,7 +403,7 @@ impl Table {
         if let Some(samples) = self.samples.get() {
             return Ok(samples);
         }
-        let samples = self.inner().and_then(sample::sample_table_index).map_err(|error| self.error(error))?;
+        let samples = sample::sample_table_index(self).map_err(|error| self.error(error))?;
         Ok(self.samples.get_or_init(|| samples))
     }
 
@@ -392,7 +466,13 @@ pub(super) fn is_damage(error: &std::io::Error) -> bool {
         || error.raw_os_error() == Some(libc::EIO)
 }
 
-pub(super) fn malformed_table_error(what: &'static str) -> lsm_tree::Error {
+#[cold]
+pub(super) fn malformed_block_error() -> lsm_tree::Error {
+    malformed_table_error("a block is malformed")
+}
+
+#[cold]
+fn malformed_table_error(what: &'static str) -> lsm_tree::Error {
     std::io::Error::new(ErrorKind::InvalidData, what).into()
 }
 
@@ -406,162 +486,5 @@ pub(super) fn table_error(error: lsm_tree::Error, path: &Path, doing: &str) -> E
             _ => Error::io(what, source),
         },
         damage => Error::Damaged(format!("{what}: {damage}")),
-    }
-}
-
-/// A complete table that the manifest does not list yet.
-pub(super) struct NewTable {
-    pub(super) table: Arc<Table>,
-    /// Not yet placed in a level.
-    pub(super) record: TableRecord,
-}
-
-/// Writes ascending entries of a keyspace into as many tables as they need.
-pub(super) struct TableSeriesWriter<'a> {
-    tables: &'a Arc<TableDirectory>,
-    keyspace: Keyspace,
-    /// Newest batch of the entries.
-    newest: u64,
-    /// Bytes of keys and values after which the next table begins.
-    limit: u64,
-    current: Option<TableUnderConstruction>,
-    complete: Vec<NewTable>,
-}
-
-struct TableUnderConstruction {
-    id: u64,
-    path: PathBuf,
-    writer: Writer,
-    /// A second handle on the file, for starting write-back.
-    file: File,
-    bytes: u64,
-    /// The bytes whose write-back has been started.
-    started: u64,
-    /// Bytes after which the writer closes a block, for keys like the last one.
-    block_bytes: usize,
-    smallest: UserKey,
-    greatest: UserKey,
-    /// The greatest ID at the front of a value, which means something in Data only.
-    newest_id: u64,
-}
-
-impl<'a> TableSeriesWriter<'a> {
-    pub(super) fn new(tables: &'a Arc<TableDirectory>, keyspace: Keyspace, newest: u64) -> TableSeriesWriter<'a> {
-        TableSeriesWriter { tables, keyspace, newest, limit: tables.sizes.table, current: None, complete: Vec::new() }
-    }
-
-    /// Makes the series write a single table, however large.
-    pub(super) fn single_table(mut self) -> Self {
-        self.limit = u64::MAX;
-        self
-    }
-
-    /// Adds an entry with a greater key than those before.
-    pub(super) fn add(&mut self, entry: InternalValue) -> Result<(), Error> {
-        if self.current.as_ref().is_some_and(|growing| growing.bytes >= self.limit) {
-            self.finish_current_table()?;
-        }
-        let block_bytes = block_bytes(entry.key.user_key.len());
-        let growing = match &mut self.current {
-            Some(growing) if growing.block_bytes == block_bytes => growing,
-            current => {
-                let begin = || TableUnderConstruction::begin(self.tables, self.keyspace, &entry.key.user_key);
-                let growing = current.take().map_or_else(begin, Ok)?;
-                current.insert(growing.with_block_size(block_bytes, self.keyspace))
-            }
-        };
-        growing.add(entry)?;
-        if growing.bytes - growing.started >= self.tables.sizes.step {
-            growing.started = growing.bytes;
-            self.tables.files.write_back(&growing.path, &growing.file)?;
-        }
-        Ok(())
-    }
-
-    /// Completes the current table, so that the next entry begins another one.
-    pub(super) fn finish_current_table(&mut self) -> Result<(), Error> {
-        let Some(growing) = self.current.take() else { return Ok(()) };
-        self.tables.files.write_back(&growing.path, &growing.file)?;
-        let TableUnderConstruction { id, path, writer, smallest, greatest, newest_id, .. } = growing;
-        let finished = writer.finish().map_err(|error| table_error(error, &path, "writing"))?;
-        let checksum = finished.map_or(0, |(_, checksum)| checksum.into_u128());
-        let table = self.tables.open(id, self.keyspace, checksum)?;
-        table.set_in_use(false);
-        if self.keyspace == Keyspace::Data {
-            table.set_newest_id(newest_id);
-        }
-        let record = TableRecord {
-            keyspace: self.keyspace,
-            level: UNASSIGNED_LEVEL,
-            newest: self.newest,
-            checksum,
-            bytes: table.inner.as_ref().map_or(0, |inner| inner.metadata.file_size),
-            smallest: smallest.to_vec(),
-            greatest: greatest.to_vec(),
-            gone: Vec::new(),
-        };
-        self.complete.push(NewTable { table, record });
-        Ok(())
-    }
-
-    /// Finishes the series, and returns its tables, all durable.
-    pub(super) fn finish(mut self) -> Result<Vec<NewTable>, Error> {
-        self.finish_current_table()?;
-        Ok(std::mem::take(&mut self.complete))
-    }
-}
-
-impl Drop for TableSeriesWriter<'_> {
-    /// Removes a table that was abandoned before it was complete.
-    fn drop(&mut self) {
-        self.tables.unused.lock().extend(self.current.take().map(|growing| growing.id));
-    }
-}
-
-impl TableUnderConstruction {
-    fn begin(tables: &TableDirectory, keyspace: Keyspace, first: &UserKey) -> Result<TableUnderConstruction, Error> {
-        let id = tables.next.fetch_add(1, Ordering::Relaxed);
-        let path = tables.path(id);
-        let writer = Writer::new(path.clone(), id, 0).map_err(|error| table_error(error, &path, "creating"))?;
-        let file = File::open(&path).map_err(|error| Error::io(format!("opening {}", path.display()), error))?;
-        let writer = writer.use_data_block_compression(CompressionType::Lz4);
-        let writer = if tables.resident.load(Ordering::Relaxed) < tables.max_resident {
-            writer
-        } else {
-            writer.use_partitioned_filter().use_partitioned_index()
-        };
-        let writer = match keyspace {
-            // Old versions are only ever scanned.
-            Keyspace::History => writer.use_bloom_policy(BloomConstructionPolicy::BitsPerKey(0.0)),
-            _ => writer,
-        };
-        let (smallest, greatest) = (first.clone(), first.clone());
-        Ok(TableUnderConstruction {
-            id,
-            path,
-            writer,
-            file,
-            bytes: 0,
-            started: 0,
-            block_bytes: 0,
-            smallest,
-            greatest,
-            newest_id: 0,
-        })
-    }
-
-    /// Sets the sizes at which the next entry closes its block, and that block its part of the index.
-    fn with_block_size(self, block_bytes: usize, keyspace: Keyspace) -> TableUnderConstruction {
-        let data = if keyspace == Keyspace::History { block_bytes.max(HISTORY_BLOCK_BYTES) } else { block_bytes };
-        let part = if block_bytes > BLOCK_BYTES { 2 * block_bytes } else { BLOCK_BYTES };
-        let writer = self.writer.use_data_block_size(data as u32).use_meta_partition_size(part as u32);
-        TableUnderConstruction { writer, block_bytes, ..self }
-    }
-
-    fn add(&mut self, entry: InternalValue) -> Result<(), Error> {
-        self.bytes += (entry.key.user_key.len() + entry.value.len()) as u64;
-        self.greatest = entry.key.user_key.clone();
-        self.newest_id = self.newest_id.max(newest::id_of(&entry.value));
-        self.writer.write(entry).map_err(|error| table_error(error, &self.path, "writing"))
     }
 }

@@ -3,17 +3,18 @@
 //! Keys are compressed against earlier ones, so a block is read forwards, from one restart to the next, and the last
 //! restart comes first.
 
-use super::cursor::MergeInputEntry;
-use super::data_block::RestartPoints;
-use super::scan::VersionedWrite;
-use super::table::Table;
-use super::table_blocks::TableBlocks;
+use super::block_cursor::BlockCursor;
+use super::block_format::RestartPoints;
+use super::{BlockAdmission, Table, malformed_block_error};
+use crate::engine::lsm::cursor::MergeInputEntry;
+use crate::engine::lsm::scan::VersionedWrite;
 use crate::{Error, Span};
 use bytes::Bytes;
 use std::sync::Arc;
 
-pub(super) struct ReverseCursor {
-    blocks: TableBlocks,
+pub(in crate::engine::lsm) struct ReverseCursor {
+    table: Arc<Table>,
+    blocks: BlockCursor,
     /// The keys that are still to be read; its end moves down.
     span: Span,
     /// Holds the current block, which is empty before the first.
@@ -25,21 +26,19 @@ pub(super) struct ReverseCursor {
 }
 
 impl ReverseCursor {
-    pub(super) fn new(table: Arc<Table>, span: Span) -> ReverseCursor {
-        let (blocks, entry) = (TableBlocks::new(table), MergeInputEntry::default());
-        ReverseCursor { blocks, span, entry, restarts: 0, ready: Vec::new() }
+    pub fn new(table: Arc<Table>, span: Span) -> ReverseCursor {
+        let entry = MergeInputEntry::default();
+        ReverseCursor { table, blocks: BlockCursor::default(), span, entry, restarts: 0, ready: Vec::new() }
     }
 
-    fn advance(&mut self) -> Result<Option<(Bytes, VersionedWrite)>, Error> {
+    fn advance(&mut self) -> lsm_tree::Result<Option<(Bytes, VersionedWrite)>> {
         while self.ready.is_empty() && self.span.start < self.span.end {
             if self.restarts > 0 {
-                self.read_restart().ok_or_else(|| self.blocks.malformed_block_error())?;
-            } else if let Some(block) = self.next_block().map_err(|error| self.blocks.table.error(error))? {
-                let restarts = RestartPoints::of(&block).and_then(|restarts| restarts.count_below(&self.span.end));
-                // Only the first block may have no key below the end; any other would be found again and again.
-                let restarts = restarts.filter(|count| *count > 0 || self.entry.block.is_empty());
-                (self.restarts, self.entry.block) =
-                    (restarts.ok_or_else(|| self.blocks.malformed_block_error())?, block);
+                self.read_restart().ok_or_else(malformed_block_error)?;
+            } else if self.next_block()? {
+                self.entry.block = self.blocks.load(&self.table, BlockAdmission::AtOnce)?;
+                let restarts = RestartPoints::of(&self.entry.block).ok_or_else(malformed_block_error)?;
+                self.restarts = restarts.count_below(&self.span.end).ok_or_else(malformed_block_error)?;
             } else {
                 self.span.end.clear();
             }
@@ -47,13 +46,14 @@ impl ReverseCursor {
         Ok(self.ready.pop())
     }
 
-    fn next_block(&mut self) -> lsm_tree::Result<Option<Bytes>> {
-        let is_first = self.entry.block.is_empty();
-        let handle = match if is_first { self.blocks.seek_block(&self.span.end)? } else { None } {
-            None => self.blocks.last_before(&self.span.end)?.filter(|handle| handle.end_key()[..] >= *self.span.start),
-            found => found,
+    /// Moves to the next block that may have keys of the span; `false` if there is none.
+    fn next_block(&mut self) -> lsm_tree::Result<bool> {
+        let is_found = if self.entry.block.is_empty() {
+            self.blocks.seek(&self.table, &self.span.end)? || self.blocks.seek_last(&self.table)?
+        } else {
+            self.blocks.retreat(&self.table)?
         };
-        handle.map(|handle| self.blocks.read_data_block(handle.into_inner(), None)).transpose()
+        Ok(is_found && *self.blocks.last_key() >= *self.span.start)
     }
 
     /// Reads the entries of the last unread restart, and ends the span before them.
@@ -81,6 +81,6 @@ impl Iterator for ReverseCursor {
     type Item = Result<(Bytes, VersionedWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.advance().transpose()
+        self.advance().map_err(|error| self.table.error(error)).transpose()
     }
 }
