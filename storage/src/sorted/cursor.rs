@@ -6,6 +6,7 @@
 
 use super::SortedBlock;
 use crate::{Error, Span};
+use std::cmp::Ordering;
 use std::ops::Range;
 
 /// Disjoint blocks in scan order, read lazily.
@@ -28,11 +29,14 @@ struct BlockRunCursor<'a> {
     /// The current index in the block, and the remaining ones.
     place: usize,
     rest: Range<usize>,
+    /// The first bytes of the current key, which decide most comparisons. Not kept for the last unfinished run.
+    head: u128,
 }
 
 impl<'a> BlockCursor<'a> {
     pub fn new(runs: impl Iterator<Item = BlockIter<'a>>, span: Span, reverse: bool) -> Self {
-        let runs: Vec<_> = runs.map(|blocks| BlockRunCursor { blocks, block: None, place: 0, rest: 0..0 }).collect();
+        let runs: Vec<_> =
+            runs.map(|blocks| BlockRunCursor { blocks, block: None, place: 0, rest: 0..0, head: 0 }).collect();
         BlockCursor { current: (0..runs.len()).collect(), waiting: Vec::new(), runs, span, reverse }
     }
 
@@ -46,6 +50,9 @@ impl<'a> BlockCursor<'a> {
             if !self.runs[run].advance(&self.span, self.reverse)? {
                 continue;
             }
+            if !(self.current.is_empty() && self.waiting.is_empty()) {
+                self.runs[run].head = abbreviate_key(self.runs[run].key());
+            }
             // The run that had the last key is likely to have the next one.
             if self.current.is_empty() && self.waiting.last().is_none_or(|due| self.precedes(run, *due)) {
                 self.current.push(run);
@@ -55,7 +62,7 @@ impl<'a> BlockCursor<'a> {
         }
         let Some(due) = self.waiting.pop() else { return Ok(false) };
         self.current.push(due);
-        while let Some(tied) = self.waiting.pop_if(|other| self.runs[*other].key() == self.runs[due].key()) {
+        while let Some(tied) = self.waiting.pop_if(|other| self.runs[*other].compare(&self.runs[due]).is_eq()) {
             self.current.push(tied);
         }
         Ok(true)
@@ -74,12 +81,28 @@ impl<'a> BlockCursor<'a> {
 
     #[inline]
     fn precedes(&self, run: usize, other: usize) -> bool {
-        let (key, other) = (self.runs[run].key(), self.runs[other].key());
-        if self.reverse { key > other } else { key < other }
+        let order = self.runs[run].compare(&self.runs[other]);
+        if self.reverse { order.is_gt() } else { order.is_lt() }
     }
 }
 
+/// The first bytes of `key`, padded with zeros, as a number that sorts like them.
+#[inline]
+fn abbreviate_key(key: &[u8]) -> u128 {
+    let padded = || {
+        let mut bytes = [0; size_of::<u128>()];
+        bytes[..key.len()].copy_from_slice(key);
+        bytes
+    };
+    u128::from_be_bytes(key.first_chunk().copied().unwrap_or_else(padded))
+}
+
 impl BlockRunCursor<'_> {
+    #[inline]
+    fn compare(&self, other: &Self) -> Ordering {
+        self.head.cmp(&other.head).then_with(|| self.key().cmp(other.key()))
+    }
+
     #[inline]
     fn advance(&mut self, span: &Span, reverse: bool) -> Result<bool, Error> {
         loop {
