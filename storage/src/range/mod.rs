@@ -4,6 +4,7 @@
 //! latches and proposes the command; every replica compares the guards with its own state and then either writes the
 //! whole batch or nothing. All checks "at apply" of the transaction protocol are guards.
 
+use crate::engine::{EngineView, SortedLookup};
 use crate::mutation::planted;
 use crate::{Engine, Error, Keyspace, NodeId, Op, RangeId, ReplicaId, Span};
 use bincode::{Decode, Encode};
@@ -23,6 +24,8 @@ pub use versions::NewVersions;
 
 /// Largest encoded [`Command`] that is proposed; larger writes are divided among several.
 pub const MAX_COMMAND_BYTES: usize = 8 << 20;
+/// The fewest guards whose keys are found by cursors. Single lookups fill the row cache, which serves the next small commit.
+const MIN_GUARDS_FOR_CURSORS: usize = 256;
 
 /// The span and the replicas of a range. The authoritative copy is replicated in the range itself; those in the
 /// directory are hints.
@@ -140,8 +143,13 @@ pub fn evaluate_guards(
     guards: Vec<Guard>,
     mut ops: Vec<Op>,
 ) -> Result<Result<Vec<Op>, usize>, Error> {
+    let view = (guards.len() >= MIN_GUARDS_FOR_CURSORS).then(|| engine.view());
+    let mut lookups = view.as_deref().map(|view| open_lookups(engine, view, &guards)).unwrap_or_default();
     for (at, guard) in guards.into_iter().enumerate() {
-        let value = engine.get(guard.keyspace, &guard.key)?;
+        let value = match lookups.iter_mut().find(|(keyspace, _)| *keyspace == guard.keyspace) {
+            Some((_, lookup)) => lookup.get(&guard.key)?,
+            None => engine.get(guard.keyspace, &guard.key)?,
+        };
         let holds = match (guard.expect, value) {
             (GuardCondition::Absent, value) => value.is_none(),
             (GuardCondition::Equals(expected), Some(value)) => value == expected,
@@ -158,6 +166,28 @@ pub fn evaluate_guards(
         }
     }
     Ok(Ok(ops))
+}
+
+/// A cursor for each keyspace of rows or intents in which the guarded keys ascend, as those of a commit do.
+fn open_lookups<'a>(
+    engine: &'a dyn Engine,
+    view: &'a dyn EngineView,
+    guards: &[Guard],
+) -> Vec<(Keyspace, SortedLookup<'a>)> {
+    let open = |keyspace| {
+        let mut keys = guards.iter().filter(|guard| guard.keyspace == keyspace).map(|guard| &guard.key);
+        if !keys.clone().is_sorted_by(|key, next| key < next) {
+            return None;
+        }
+        let span = Span::new(keys.next()?.clone(), Span::point(keys.next_back()?).end);
+        let lookup = match keyspace {
+            // A guard needs every tombstone.
+            Keyspace::Data => SortedLookup::with_row_cache(engine, span, 0),
+            _ => SortedLookup::new(view, keyspace, span),
+        };
+        Some((keyspace, lookup))
+    };
+    [Keyspace::Data, Keyspace::Lock].into_iter().filter_map(open).collect()
 }
 
 /// An action of a command besides its ops.

@@ -19,6 +19,8 @@ use std::collections::BTreeMap;
 
 /// The fewest keys that a commit latches as one block.
 pub const MIN_BLOCK_LATCH_KEYS: usize = 256;
+/// The fewest rows of one range that a commit writes as one block.
+pub(crate) const MIN_BLOCK_COMMIT_KEYS: usize = 512;
 /// Beside so many blocks, commits latch their keys one by one, since every lookup searches each block.
 const MAX_BLOCK_LATCHES: usize = 4;
 

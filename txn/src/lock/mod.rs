@@ -42,6 +42,7 @@ use std::ops::Bound;
 pub use former::FormerHolderCommitIds;
 pub use intent::{HolderId, IntentHolder, IntentTable};
 pub use keys::KeySet;
+pub(crate) use latch::MIN_BLOCK_COMMIT_KEYS;
 pub use latch::{Latch, LatchTable, MIN_BLOCK_LATCH_KEYS, ProposedVersion};
 pub use pinned::PinnedLocks;
 pub use queue::LockSpec;

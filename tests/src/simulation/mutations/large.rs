@@ -14,6 +14,11 @@ pub(super) const BUGS: &[Mutation] = &[
         finder: BugDetector::Test("a_load_conflicts_with_writers_of_its_keys_only"),
     },
     Mutation {
+        name: "block-on-top",
+        what: "a block of rows is applied although the write that one of them builds on is lost",
+        finder: BugDetector::Test("a_block_that_overtakes_a_resolution_is_noticed"),
+    },
+    Mutation {
         name: "committed-unseen",
         what: "reads pass what a large transaction has committed until it is resolved",
         finder: BugDetector::Seed { workload: "large", seed: 0, within: Some(200) },

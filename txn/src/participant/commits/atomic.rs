@@ -180,7 +180,14 @@ impl RangeCommitPart {
             }
             participant.add_commit_marker(&mut batch, record, prepare)?;
         }
-        participant.versions(&mut batch, std::mem::take(&mut prepare.writes), record.attempt, prepare.commit_id)?;
+        // The store takes no block of versions in an atomic proposal.
+        participant.versions(
+            &mut batch,
+            None,
+            std::mem::take(&mut prepare.writes),
+            record.attempt,
+            prepare.commit_id,
+        )?;
         Ok(PendingEntry {
             latched: Some(latched),
             wrote: Some(prepare.commit_id),

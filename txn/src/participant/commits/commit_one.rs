@@ -21,12 +21,16 @@
 //! That is controlled lock violation (Graefe, Lillibridge, Kuno, Tucek, Veitch, SIGMOD 2013); the order of the log
 //! replaces tracked dependencies. If A fails, the guards of B and of all later commits fail too. A refusal caused by A
 //! is not permanent, so it is not returned: B waits until A is applied, and is evaluated again.
+//!
+//! **Many rows** go into the entry as one sorted block ([`NewVersions`]), which costs no guard and no op for each. The leader
+//! validates them all the same, so only the marker can fail. A row keeps its guard if it builds on a write that is not applied
+//! yet, since a block accepts an older version too.
 
 use super::registers::{latch_key, outcome_of};
 use crate::api::{BaseVersion, HeldLocks, PrepareRequest, RecordKey, RegisterState, Reply, Write};
 use crate::commit::RegisterMutableState;
-use crate::lock::{MIN_BLOCK_LATCH_KEYS, SpanChangeStatus};
-use crate::mvcc::{self, EntryBatch};
+use crate::lock::{MIN_BLOCK_COMMIT_KEYS, MIN_BLOCK_LATCH_KEYS, SpanChangeStatus};
+use crate::mvcc::{self, EntryBatch, piece};
 use crate::oracle::CommitIds;
 use crate::participant::admit::EvaluationBase;
 use crate::participant::propose::{EntryApplyOutcome, LatchGuard, PendingEntry};
@@ -35,8 +39,10 @@ use crate::record::{self, RecordHeader};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
+use quorate_storage::range::{AdminAction, NewVersions};
+use quorate_storage::sorted::BlockBuilder;
 use quorate_storage::store::ReplicaView;
-use quorate_storage::{GuardCondition, Keyspace};
+use quorate_storage::{Feature, GuardCondition, Keyspace};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,6 +51,9 @@ const COMMIT_ID_TIMEOUT: Duration = Duration::from_millis(250);
 /// Maximum bytes of versions that one entry may replace. They are not in the entry, but the applier moves them in one
 /// step.
 const MAX_REPLACED_BYTES_PER_ENTRY: usize = 32 << 20;
+/// Maximum bytes of keys and versions that the rows of a block replace. The applier refuses a block that moves much more, so
+/// further rows keep their guards.
+const MAX_REPLACED_BYTES_PER_BLOCK: usize = 4 << 20;
 
 impl Participant {
     /// Validates and commits at `prepare.commit_id`, if the transaction still has the locks that it names. A replay is answered
@@ -83,14 +92,22 @@ impl Participant {
         }
         let (commit_id, committer) = (prepare.commit_id, prepare.meta.owner());
         self.check_unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
-        let (mut batch, attempt) = (EntryBatch::with_capacity(prepare.writes.len()), record.attempt);
+        let attempt = record.attempt;
+        let is_block = prepare.writes.len() >= MIN_BLOCK_COMMIT_KEYS
+            && !latched.has_keys()
+            && self.store.version().has(Feature::LargeWrites);
+        let mut rows = is_block.then(BlockBuilder::default);
+        let mut batch = EntryBatch::with_capacity(if is_block { 0 } else { prepare.writes.len() });
         self.add_commit_marker(&mut batch, record, &prepare)?;
-        self.versions(&mut batch, prepare.writes, attempt, commit_id)?;
+        self.versions(&mut batch, rows.as_mut(), prepare.writes, attempt, commit_id)?;
+        let rows = rows.and_then(|mut rows| rows.finish());
+        let admin = rows.map(|rows| AdminAction::Versions(NewVersions { id: commit_id.0, rows }));
         // No proposed version replaces the latch of a key in a block.
         let open = (self.preallocate_commit_ids(attempt, commit_id) && latched.has_keys())
             .then(|| (attempt, batch.data_writes()));
         let (latched, wrote) = (Some(latched), Some(commit_id));
-        let entry = PendingEntry { latched, wrote, open, ..PendingEntry::new(view.descriptor.generation, batch) };
+        let entry =
+            PendingEntry { admin, latched, wrote, open, ..PendingEntry::new(view.descriptor.generation, batch) };
         let applied = self
             .propose(entry, move |state| {
                 state.record_seen_id(commit_id);
@@ -192,10 +209,11 @@ impl Participant {
         self.record_newest_attempt(batch, prepare)
     }
 
-    /// Adds the versions, guarded by what was validated.
+    /// Adds the versions, guarded by what was validated. Those that need no guard of their own go into `rows`, if that is given.
     pub(in crate::participant) fn versions(
         &self,
         batch: &mut EntryBatch,
+        mut rows: Option<&mut BlockBuilder>,
         writes: Vec<Write>,
         attempt: Attempt,
         commit_id: TxnId,
@@ -205,17 +223,17 @@ impl Participant {
             let state = self.state.lock();
             (state.latches.proposed_versions_for(&writes), state.committed_intents_for(&writes))
         };
+        let mut lookup = self.open_lookup(&writes);
         let mut moved = 0;
         for Write { key, value, base } in writes {
-            let stored = match proposed.remove(&key) {
-                None => self.value_after_resolution(&key, committed.as_deref())?,
+            // Validate the write against the version that it replaces.
+            let proposed = proposed.remove(&key);
+            let may_be_held = committed.as_ref().is_some_and(|committed| committed.span().contains(&key));
+            let is_applied = proposed.is_none() && !may_be_held;
+            let stored = match proposed {
+                None => self.value_after_resolution(&key, committed.as_deref(), lookup.as_deref_mut())?,
                 proposed => proposed,
             };
-            // An intent that deletes an absent key leaves no version that a guard could ask for.
-            let may_be_held = committed.as_ref().is_some_and(|committed| committed.span().contains(&key));
-            if may_be_held && !planted("early-commit-unguarded") {
-                batch.guard(Keyspace::Lock, key.clone(), GuardCondition::Absent);
-            }
             let newest = self.validate(&key, base, stored.as_ref())?;
             if newest >= commit_id {
                 return Err(Box::new(Reply::NeedHigherId { above: newest }));
@@ -226,6 +244,21 @@ impl Participant {
             }
             if value.is_none() && stored.is_none() {
                 self.note_absent_key_deletion(&key, commit_id, attempt);
+            }
+
+            // Add it to the block if it fits there.
+            if let Some(rows) = &mut rows
+                && (is_applied || planted("block-on-top"))
+                && moved + rows.size() <= MAX_REPLACED_BYTES_PER_BLOCK
+                && !value.as_deref().is_some_and(piece::is_piece)
+            {
+                mvcc::push_row(rows, &key, newest.0, value.as_deref());
+                continue;
+            }
+
+            // An intent that deletes an absent key leaves no version that a guard could ask for.
+            if may_be_held && !planted("early-commit-unguarded") {
+                batch.guard(Keyspace::Lock, key.clone(), GuardCondition::Absent);
             }
             batch
                 .put_version(key, commit_id, value.as_deref(), stored.as_ref())

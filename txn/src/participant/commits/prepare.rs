@@ -268,10 +268,11 @@ impl Participant {
         // Taken before the engine is read: a committed intent that is missing here is in Data by then.
         let committed = self.state.lock().committed_intents_for(&prepare.writes);
         let (is_vacant, has_intents) = self.probe_write_span(prepare)?;
+        let mut lookup = self.open_lookup(&prepare.writes);
         for write in &prepare.writes {
             let stored = match is_vacant && committed.is_none() {
                 true => None,
-                false => self.value_after_resolution(&write.key, committed.as_deref())?,
+                false => self.value_after_resolution(&write.key, committed.as_deref(), lookup.as_deref_mut())?,
             };
             let newest = self.validate(&write.key, write.base, stored.as_ref())?;
             if header.core.is_fast() && newest >= header.core.commit_id {

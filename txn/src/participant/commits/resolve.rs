@@ -33,7 +33,7 @@
 //! Invariant: an intent of a decided attempt is removed by the entry that writes its version, and by no other.
 
 use super::registers::latch_key;
-use crate::api::{RecordKey, RegisterState, Reply};
+use crate::api::{RecordKey, RegisterState, Reply, Write};
 use crate::commit::{MAX_ACCEPTORS, RegisterMessage};
 use crate::lock::LockOwner;
 use crate::mvcc::{self, EntryBatch, MvccReader, UnresolvedAttempts};
@@ -42,6 +42,7 @@ use crate::participant::service::{EarlyReply, Participant};
 use crate::record::{self, ImmutableRecordPart, Intent, RecordHeader};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
+use quorate_storage::engine::SortedLookup;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Error, Keyspace, Span, invariant};
 use std::sync::Arc;
@@ -53,6 +54,8 @@ const MAX_RESOLVE_ENTRY_KEYS: usize = 2048;
 const MAX_BACKGROUND_ENTRY_KEYS: usize = 1024;
 /// Bytes of replaced versions after which an entry ends too: they are not in the entry, but the applier moves them.
 const MAX_REPLACED_BYTES_PER_ENTRY: usize = 8 << 20;
+/// The fewest keys that are found by a cursor. Single lookups fill the row cache, which serves the applier and the next reader.
+const MIN_KEYS_FOR_CURSOR: usize = 256;
 
 impl Participant {
     /// Writes a register's decision, and resolves its intents: in the same entry if they fit, else in later ones.
@@ -240,12 +243,20 @@ impl Participant {
     ) -> Result<usize, EarlyReply> {
         invariant!(header.core.state.is_decided(), "the intents of an undecided attempt are resolved");
         let (mut bytes, mut moved, commits) = (0, 0, header.core.state == RegisterState::Committed);
+        // Both cursors read one view, so they see an intent together with the version that it replaces.
+        let is_many = keys.len() >= MIN_KEYS_FOR_CURSOR && keys.is_sorted_by(|key, next| key < next);
+        let view = is_many.then(|| self.engine.view());
+        let open = |keyspace| {
+            let view = view.as_deref()?;
+            Some(Box::new(SortedLookup::new(view, keyspace, span_between(keys.first()?, keys.last()?))))
+        };
+        let mut versions = open(Keyspace::Data);
+        let mut intents = open(Keyspace::Lock);
         for (done, key) in keys.iter().enumerate() {
             // Read before the intent: if another entry resolves the intent meanwhile, its version is not mistaken for
             // the replaced one.
-            let replaced = if commits { self.engine.get(Keyspace::Data, key) } else { Ok(None) };
-            let replaced = replaced.map_err(|error| self.on_engine_error(error))?;
-            let stored = self.engine.get(Keyspace::Lock, key).map_err(|error| self.on_engine_error(error))?;
+            let replaced = if commits { self.look_up(Keyspace::Data, key, versions.as_deref_mut())? } else { None };
+            let stored = self.look_up(Keyspace::Lock, key, intents.as_deref_mut())?;
             let size = key.len() + stored.as_ref().map_or(0, Bytes::len);
             if moved >= MAX_REPLACED_BYTES_PER_ENTRY || bytes > 0 && bytes + size > MAX_RESOLVE_ENTRY_BYTES {
                 return Ok(done);
@@ -296,12 +307,36 @@ impl Participant {
         &self,
         key: &[u8],
         committed: Option<&UnresolvedAttempts>,
+        lookup: Option<&mut SortedLookup<'_>>,
     ) -> Result<Option<Bytes>, EarlyReply> {
-        let stored = if committed.is_some_and(|committed| committed.span().contains(key)) {
-            let newest = MvccReader::new(self.engine.as_ref(), committed).newest(key);
-            newest.map(|newest| newest.map(|newest| mvcc::encode_newest(newest.id, newest.value.as_deref()).into()))
-        } else {
-            self.engine.get(Keyspace::Data, key)
+        if !committed.is_some_and(|committed| committed.span().contains(key)) {
+            return self.look_up(Keyspace::Data, key, lookup);
+        }
+        let newest = MvccReader::new(self.engine.as_ref(), committed).newest(key);
+        let newest = newest.map_err(|error| self.on_engine_error(error))?;
+        Ok(newest.map(|newest| mvcc::encode_newest(newest.id, newest.value.as_deref()).into()))
+    }
+
+    /// A cursor over the versions that `writes` replace, tombstones included, if they are many. It misses later entries, so the
+    /// caller opens it after it has asked for the writes in flight, and does not keep it over a wait.
+    pub(super) fn open_lookup(&self, writes: &[Write]) -> Option<Box<SortedLookup<'_>>> {
+        if writes.len() < MIN_KEYS_FOR_CURSOR {
+            return None;
+        }
+        let span = span_between(&writes.first()?.key, &writes.last()?.key);
+        Some(Box::new(SortedLookup::with_row_cache(self.engine.as_ref(), span, 0)))
+    }
+
+    /// The stored value of `key`, through `lookup` if there is one.
+    fn look_up(
+        &self,
+        keyspace: Keyspace,
+        key: &[u8],
+        lookup: Option<&mut SortedLookup<'_>>,
+    ) -> Result<Option<Bytes>, EarlyReply> {
+        let stored = match lookup {
+            Some(lookup) => lookup.get(key),
+            None => self.engine.get(keyspace, key),
         };
         stored.map_err(|error| self.on_engine_error(error))
     }
@@ -311,6 +346,11 @@ impl Participant {
         let state = self.state.lock();
         state.locks.count_waiters_on(record.attempt) > 0 || !state.awaited_keys(record).is_empty()
     }
+}
+
+/// The least span that holds both keys.
+fn span_between(first: &[u8], last: &[u8]) -> Span {
+    Span::new(first, Span::point(last).end)
 }
 
 /// See [`Participant::trim_plan_to_participants`].

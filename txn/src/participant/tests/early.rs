@@ -2,8 +2,9 @@
 
 use super::world::*;
 use crate::api::{
-    BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadChanges, RegisterState, Reply, Request, TxnMeta,
+    BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadChanges, RegisterState, Reply, Request, TxnMeta, Write,
 };
+use crate::lock::MIN_BLOCK_COMMIT_KEYS;
 use crate::{ReadSpan, TxnId};
 use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::store::StoreEvent;
@@ -105,6 +106,21 @@ async fn writers_take_the_resolution_of_the_commit_before_them_along() {
 
 #[tokio::test(start_paused = true)]
 async fn a_resolution_that_the_store_refused_is_repeated_and_not_overtaken() {
+    write_behind_a_refused_resolution(0).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_block_of_rows_does_not_overtake_a_refused_resolution() {
+    write_behind_a_refused_resolution(MIN_BLOCK_COMMIT_KEYS).await;
+}
+
+#[test]
+fn a_block_that_overtakes_a_resolution_is_noticed() {
+    assert_bug_detected("block-on-top", a_block_of_rows_does_not_overtake_a_refused_resolution);
+}
+
+/// Commits the key of an early commit whose entry is lost, and so many `others`.
+async fn write_behind_a_refused_resolution(others: usize) {
     let world = World::new(3).await;
     let leader = world.leader(LEFT).await;
     let txn = vote(&world, 1, None);
@@ -118,6 +134,9 @@ async fn a_resolution_that_the_store_refused_is_repeated_and_not_overtaken() {
 
     let mut next = prepare(world.begin(2), KEY, "b");
     (next.commit_id, next.writes[0].base) = (world.commit_id(), BaseVersion::Any);
+    let other = |number: usize| Write { key: [&[KEY][..], &number.to_be_bytes()].concat(), ..next.writes[0].clone() };
+    let others = Vec::from_iter((1..=others).map(other));
+    next.writes.extend(others);
     while !matches!(world.ask(LEFT, Request::CommitOne(next.clone())).await, Reply::Committed { .. }) {
         world.pause(5).await;
     }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   writes of one range    how they travel
-//!   fit into a proposal    with the vote
+//!   fit into a proposal    with the vote; but many rows are written in place too, if their size calls for three phases anyway
 //!   more                   keys are reserved, rows are written in place (`large.rs`)
 //!                          where that cannot be: as chunks of intents before the vote
 //! ```
@@ -11,16 +11,18 @@ use super::path::MAX_UNCHUNKED_WRITE_BYTES;
 use super::reserver::KeyReserver;
 use crate::api::{BaseVersion, HeldLocks, PrepareRequest, TxnMeta, Write};
 use crate::error::{Error, Result};
-use crate::lock::{Reservation, is_table_key};
+use crate::lock::{MIN_BLOCK_COMMIT_KEYS, Reservation, is_table_key};
 use crate::mvcc::piece;
 use crate::router::Route;
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::Isolation;
 use crate::transaction::reads::read::check_key;
+use crate::transaction::reads::read_set::ReadSetCursor;
 use crate::transaction::writes::overlay::WriteRef;
 use crate::transaction::writes::recording::MAX_RECORD_PIECE_BYTES;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::range::MAX_COMMAND_BYTES;
+use quorate_storage::sorted::KeyBounds;
 use quorate_storage::{Feature, Span, invariant};
 use std::sync::Arc;
 
@@ -33,6 +35,9 @@ pub(in crate::transaction) const WRITE_OVERHEAD_BYTES: usize = 32;
 const MAX_BYTES_SENT_WITH_VOTES: usize = 16 << 20;
 /// Bytes of writes after which the grouping lets other tasks run.
 const YIELD_INTERVAL_BYTES: usize = 2 << 20;
+/// Maximum parts of a commit that reserves keys although its rows fit into the votes. Votes are sent all at once, and rows a few
+/// blocks at a time.
+const MAX_PARTS_FOR_MEDIUM_RESERVATIONS: usize = 16;
 /// Maximum number of ranges that one transaction may write in, and maximum bytes of their part keys in an acceptor's
 /// record.
 const MAX_WRITTEN_RANGES: usize = 10_000;
@@ -45,7 +50,7 @@ pub(in crate::transaction) struct RangePart {
     pub part_key: Vec<u8>,
     /// Empty if the part is large.
     writes: Vec<Write>,
-    /// For a large part: the keys whose rows are written in place, and spans over intents.
+    /// The keys whose rows are written in place, and spans over intents.
     pub reserved: Vec<Reservation>,
     pub keys_in_place: usize,
     pub is_large: bool,
@@ -150,8 +155,14 @@ impl Transaction {
     /// The reads that no write of `parts` checks. The read set must be settled.
     fn reads_not_covered_by_writes(&self, parts: &[RangePart]) -> Vec<ReadSpan> {
         if parts.iter().any(|part| part.is_large) {
-            // If the disk cannot be read, the read stays in the set, which is safe.
-            return self.reads.read_set().spans(|key| self.writes.overlay().has(key));
+            // One reservation is cheaper to search than all runs of the writes.
+            let mut reserved = parts.iter().flat_map(|part| &part.reserved).peekable();
+            return self.reads.read_set().spans(|key| {
+                while reserved.next_if(|keys| keys.last_key() < key).is_some() {}
+                let is_reserved = reserved.peek().is_some_and(|keys| !keys.is_span() && keys.contains(key));
+                // If the disk cannot be read, the read stays in the set, which is safe.
+                is_reserved || self.writes.overlay().has(key)
+            });
         }
         // Both lists ascend, so one pass replaces a search for each key.
         let mut writes = parts.iter().flat_map(|part| &part.writes).peekable();
@@ -185,6 +196,7 @@ impl Transaction {
     async fn group_writes_by_range(&self) -> Result<Vec<RangePart>> {
         let (mut parts, mut room, mut reserver) = (Vec::new(), MAX_BYTES_SENT_WITH_VOTES, None);
         let mut writes = self.writes.overlay().iter(&Span::all(), false);
+        let mut reads = self.reads.read_set().cursor();
         let mut next = writes.advance()?;
         while let Some(WriteRef { key: first, .. }) = next {
             check_key(first)?;
@@ -210,12 +222,17 @@ impl Transaction {
                         }
                     }
                 } else {
-                    part.writes.push(self.to_write(write));
+                    // The search for its base is left until the part is known not to be large.
+                    let WriteRef { key, value, base } = write;
+                    part.writes.push(Write { key: key.to_vec(), value: value.map(<[u8]>::to_vec), base });
                 }
                 if part.bytes / YIELD_INTERVAL_BYTES > turn {
                     tokio::task::yield_now().await;
                 }
                 next = writes.advance()?;
+            }
+            for write in &mut part.writes {
+                write.base = self.base_of(&write.key, write.base, &mut reads);
             }
             if let Some(reserver) = &mut reserver {
                 part.reserved = reserver.finish();
@@ -226,21 +243,49 @@ impl Transaction {
         check_part_limits(&parts).map(|()| parts)
     }
 
+    /// Turns the writes of each part with many rows into reservations, so that each row is written once, and not first as an intent.
+    pub(super) fn reserve_medium_parts(&self, parts: &mut [RangePart]) {
+        if parts.len() > MAX_PARTS_FOR_MEDIUM_RESERVATIONS || self.writes.changes_catalog() {
+            return;
+        }
+        // A reservation cannot take over the keys of an earlier vote.
+        for part in parts.iter_mut().filter(|part| part.supersedes.is_none()) {
+            // Only an intent passes the lock of an inserter that is about to find the deleted key taken. The commit would fail
+            // instead, which READ COMMITTED does not expect.
+            if self.has_firm_locks() && part.writes.iter().any(|write| write.value.is_none()) {
+                continue;
+            }
+            let in_place = part.writes.iter().filter(|write| self.is_written_in_place(&write.key)).count();
+            if in_place >= MIN_BLOCK_COMMIT_KEYS {
+                let mut reserver = KeyReserver::new(None);
+                let reserved = part.writes.extract_if(.., |write| self.is_written_in_place(&write.key));
+                reserved.for_each(|write| reserver.push(&write.key));
+                part.reserved = reserver.finish();
+                part.keys_in_place = in_place;
+            }
+        }
+    }
+
     fn new_key_reserver(&self) -> Box<KeyReserver> {
         let has_spans = self.client.version().has(Feature::ReservedSpans);
         Box::new(KeyReserver::new(self.writes.memory().exact_key_budget().filter(|_| has_spans)))
     }
 
     /// Converts a buffered write for its range. The read set must be settled.
-    pub(super) fn to_write(&self, write: WriteRef<'_>) -> Write {
-        Write { key: write.key.to_vec(), base: self.base_of(write), value: write.value.map(<[u8]>::to_vec) }
+    pub(super) fn to_write(&self, write: WriteRef<'_>, reads: &mut ReadSetCursor<'_>) -> Write {
+        Write {
+            key: write.key.to_vec(),
+            base: self.base_of(write.key, write.base, reads),
+            value: write.value.map(<[u8]>::to_vec),
+        }
     }
 
-    pub(super) fn base_of(&self, WriteRef { key, base, .. }: WriteRef<'_>) -> BaseVersion {
+    /// The version that a write with this buffered `base` may replace. The keys of successive calls ascend.
+    pub(super) fn base_of(&self, key: &[u8], base: BaseVersion, reads: &mut ReadSetCursor<'_>) -> BaseVersion {
         match self.reads.speculative_version(key) {
             Some(id) => BaseVersion::Is(id),
             _ if let Some(base) = self.base_for_lock(key) => base,
-            _ if self.options.isolation == Isolation::Serializable && self.reads.read_set().was_read(key) => {
+            _ if self.options.isolation == Isolation::Serializable && reads.was_read(key) => {
                 BaseVersion::NotAfter(self.snapshot.read_id())
             }
             _ => base,

@@ -168,7 +168,10 @@ impl Transaction {
             let (decision, left) = match way {
                 PathChoice::One => (self.commit_one(parts, outside, past.above, recorder).await?, None),
                 PathChoice::Fast => self.commit_fast(parts, outside, past.above, recorder).await?,
-                PathChoice::ThreePhase(_) => {
+                PathChoice::ThreePhase(reason) => {
+                    if reason == FallbackReason::Size {
+                        self.reserve_medium_parts(&mut parts);
+                    }
                     (box_in_place(|| self.commit_three_phase(parts, outside, recorder)).await?, None)
                 }
             };

@@ -154,22 +154,20 @@ impl Transaction {
                 .filter_map(|part| Some((part.part_key(), extent(&part.reserved)?)))
                 .collect(),
         };
-        let takes_long =
-            detached.is_some() || shape.needs_heartbeat_listing() || parts.iter().any(|part| part.is_large);
-        if takes_long {
+        let is_large = parts.iter().any(|part| part.is_large);
+        let is_medium = !is_large && !shape.reserved.is_empty();
+        if detached.is_some() || shape.needs_heartbeat_listing() || is_large || is_medium {
             self.begin_writing_intents();
         }
-        self.progress().begin(parts.iter().filter(|part| part.is_large).map(|part| part.keys).sum());
-        let mut prepares = Vec::with_capacity(parts.len());
-        for part in parts {
-            match self.send_large_part(part, recorder).await {
-                Ok(prepare) => prepares.push(prepare),
-                Err(refusal) => {
-                    self.client.coordinator().spawn_outcome_delivery(self.attempt, part_keys, None);
-                    return refusal.map(Err);
-                }
+        self.progress()
+            .begin(parts.iter().map(|part| if part.is_large { part.keys } else { part.keys_in_place }).sum());
+        let prepares = match self.send_parts(parts, is_medium, recorder).await {
+            Ok(prepares) => prepares,
+            Err(refusal) => {
+                self.client.coordinator().spawn_outcome_delivery(self.attempt, part_keys, None);
+                return refusal.map(Err);
             }
-        }
+        };
         let coordinator = self.client.coordinator();
         let arbiter = if detached.is_none() { coordinator.choose_arbiter(self.attempt, &prepares).await } else { None };
         let locks = self.locks.to_verify().chain(self.named.held_locks()).collect();
@@ -184,6 +182,23 @@ impl Transaction {
         }))
     }
 
+    /// Sends what precedes the votes; returns the votes. Large parts go one after the other, which bounds the bytes in flight.
+    async fn send_parts(
+        &self,
+        parts: Vec<RangePart>,
+        at_once: bool,
+        recorder: &StepRecorder,
+    ) -> Result<Vec<(Arc<Route>, PrepareRequest)>, PartSendFailure> {
+        if at_once {
+            return try_join_all(parts.into_iter().map(|part| self.send_large_part(part, recorder))).await;
+        }
+        let mut prepares = Vec::with_capacity(parts.len());
+        for part in parts {
+            prepares.push(self.send_large_part(part, recorder).await?);
+        }
+        Ok(prepares)
+    }
+
     /// Sends the reservations and chunks that precede a part's vote; returns the vote.
     async fn send_large_part(
         &self,
@@ -194,6 +209,7 @@ impl Transaction {
         let has_chunks = part.is_large && part.keys_in_place < part.keys;
         let (route, mut prepare) = part.into_prepare_request(self.meta(), TxnId(0), false);
         let reads = std::mem::take(&mut prepare.reads);
+        let mut writes = std::mem::take(&mut prepare.writes);
         let mut write_kind = None;
         for reservation in reserved {
             self.check_room_for_chunk(&prepare.part_key, &mut write_kind).await.map_err(Err)?;
@@ -210,9 +226,9 @@ impl Transaction {
             }
         }
         if has_chunks {
-            prepare.writes = self.send_intent_chunks(&route, &prepare, recorder).await?;
+            writes = self.send_intent_chunks(&route, &prepare, recorder).await?;
         }
-        Ok((route, PrepareRequest { reads, ..prepare }))
+        Ok((route, PrepareRequest { writes, reads, ..prepare }))
     }
 
     /// Reserves a span, without the keys that other transactions hold and this one does not write.
@@ -266,9 +282,11 @@ impl Transaction {
         recorder: &StepRecorder,
     ) -> Result<Vec<Write>, PartSendFailure> {
         let mut written = self.writes.overlay().iter(&route.descriptor.span, false);
-        let intent = |write: WriteRef<'_>| (!self.is_written_in_place(write.key)).then(|| self.to_write(write));
-        let writes =
-            std::iter::from_fn(move || Some(written.advance().transpose()?.map(intent))).filter_map(Result::transpose);
+        let mut reads = self.reads.read_set().cursor();
+        let mut intent =
+            move |write: WriteRef<'_>| (!self.is_written_in_place(write.key)).then(|| self.to_write(write, &mut reads));
+        let writes = std::iter::from_fn(move || Some(written.advance().transpose()?.map(&mut intent)))
+            .filter_map(Result::transpose);
         let mut chunks = chunks(writes, prepare.part_key.len());
         let mut next = move || chunks.next().transpose().map_err(Err);
         let (mut writes, mut following) = (next()?.unwrap_or_default(), next()?);
@@ -331,11 +349,13 @@ impl Transaction {
     /// A source of the rows of `span` that are written in place: each call gives a block of about that many bytes.
     fn row_block_source(&self, span: &Span) -> impl FnMut(usize) -> Option<Result<SortedBlock>> {
         let (mut writes, mut block) = (self.writes.overlay().iter(span, false), BlockBuilder::default());
+        let mut reads = self.reads.read_set().cursor();
         move |bytes| {
             while block.size() < bytes && block.count() < MAX_BLOCK_ROWS {
                 match writes.advance() {
                     Ok(Some(write)) if self.is_written_in_place(write.key) => {
-                        mvcc::push_row(&mut block, write.key, self.base_of(write).limit(), write.value);
+                        let base = self.base_of(write.key, write.base, &mut reads);
+                        mvcc::push_row(&mut block, write.key, base.limit(), write.value);
                     }
                     Ok(Some(_)) => {}
                     Ok(None) => break,

@@ -10,7 +10,7 @@
 //!   joined                       [m2 .. m9]       w5   the narrowest gaps first: m3 is a conflict now, other tables are not
 //! ```
 //! Invariant: every key and span that was added is covered by the spans given out, with at least the columns it came with, or it is
-//! written and [`ReadSet::was_read`] holds for it, or the commit has given its write a base that checks it.
+//! written and [`ReadSetCursor::was_read`] holds for it, or the commit has given its write a base that checks it.
 
 use crate::columns::{ReadSpan, UsedColumns};
 use crate::transaction::writes::batch::{WriteBatch, common_prefix};
@@ -76,6 +76,12 @@ impl ReadSet {
     /// Notes a read of one key.
     pub fn add_point(&mut self, key: &[u8], columns: &UsedColumns) {
         let place = self.intern_columns(columns);
+        // A scan reads rows again when it locks them. Its span stands for them, also in `was_read`.
+        if place != ALL_COLUMNS_INDEX
+            && self.spans.last().is_some_and(|(span, used)| *used == place && span.contains(key))
+        {
+            return;
+        }
         self.bytes += encoded_span_bytes(key, key, self.columns_at(place));
         if self.points.len() == 1 {
             self.points.reserve(INITIAL_POINT_CAPACITY - 1);
@@ -180,7 +186,7 @@ impl ReadSet {
         self.latest = self.points.len();
     }
 
-    /// Sorts the points, for [`ReadSet::was_read`].
+    /// Sorts the points, for [`ReadSetCursor::was_read`].
     pub fn sort_points(&mut self) {
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.points.sort_unstable_by(|one, other| (&one.0[..], one.1).cmp(&(&other.0[..], other.1)));
@@ -190,16 +196,9 @@ impl ReadSet {
         self.guarded = join(partial.chain(self.overwritten().map(|read| read.span.clone())).collect());
     }
 
-    /// Whether `key` was noted as a point, as overwritten, or in a span of which only some columns were used. In these
-    /// cases only the write's base ensures that it replaces the version that was read. Call [`ReadSet::sort_points`] first.
-    pub fn was_read(&self, key: &[u8]) -> bool {
-        // Fast path for a bulk load, which has noted only its first keys.
-        let is_behind = self.points.last().is_none_or(|(last, _)| last.as_slice() < key);
-        let point =
-            if is_behind { usize::MAX } else { self.points.partition_point(|(point, _)| point.as_slice() < key) };
-        let last = self.guarded.partition_point(|span| span.start.as_slice() <= key);
-        self.points.get(point).is_some_and(|(point, _)| **point == *key)
-            || last.checked_sub(1).is_some_and(|at| self.guarded[at].contains(key))
+    /// A cursor for the keys of a commit's writes. Call [`ReadSet::sort_points`] first.
+    pub fn cursor(&self) -> ReadSetCursor<'_> {
+        ReadSetCursor { points: &self.points, guarded: &self.guarded }
     }
 
     /// The spans that cover all reads, ascending and disjoint for the same columns; touching ones are joined. Point reads of
@@ -223,6 +222,33 @@ impl ReadSet {
     /// The reads that [`ReadSet::spans`] omits, because the checks of the writes cover them.
     pub fn overwritten(&self) -> impl Iterator<Item = &ReadSpan> {
         self.overwritten.iter().filter(|_| !planted("overwritten-unguarded"))
+    }
+}
+
+/// Searches a read set for ascending keys.
+pub struct ReadSetCursor<'a> {
+    points: &'a [(InlineKey, usize)],
+    guarded: &'a [Span],
+}
+
+impl ReadSetCursor<'_> {
+    /// Whether `key` was noted as a point, as overwritten, or in a span of which only some columns were used. In these
+    /// cases only the write's base ensures that it replaces the version that was read. `key` is not below the previous one.
+    pub fn was_read(&mut self, key: &[u8]) -> bool {
+        self.points = skip_passed(self.points, |(point, _)| **point < *key);
+        if self.points.first().is_some_and(|(point, _)| **point == *key) {
+            return true;
+        }
+        self.guarded = skip_passed(self.guarded, |span| *span.end <= *key);
+        self.guarded.first().is_some_and(|span| *span.start <= *key)
+    }
+}
+
+/// The items after those that are passed, which come first. Mostly that is one at most.
+fn skip_passed<T>(items: &[T], is_passed: impl Fn(&T) -> bool) -> &[T] {
+    match items.iter().take(2).position(|item| !is_passed(item)) {
+        Some(passed) => &items[passed..],
+        None => &items[items.partition_point(is_passed)..],
     }
 }
 
@@ -313,7 +339,7 @@ mod tests {
         assert_eq!(reads.spans(|_| false), plain(&expected));
         assert_eq!(reads.spans(|key| key == b"x" || key == b"e"), plain(&expected[..2]));
         reads.sort_points();
-        assert_eq!([b"e", b"d", b"x"].map(|key| reads.was_read(key)), [true, false, true]);
+        assert_eq!([b"e", b"d", b"x"].map(|key| reads.cursor().was_read(key)), [true, false, true]);
     }
 
     #[test]
@@ -334,7 +360,37 @@ mod tests {
         ];
         assert_eq!(reads.spans(|_| false), expected);
         reads.sort_points();
-        assert_eq!([b"a", b"b", b"c", b"e", b"f"].map(|key| reads.was_read(key)), [true, false, true, true, false]);
+        assert_eq!(
+            [b"a", b"b", b"c", b"e", b"f"].map(|key| reads.cursor().was_read(key)),
+            [true, false, true, true, false]
+        );
+    }
+
+    #[test]
+    fn a_scan_stands_for_the_rows_that_it_reads_again() {
+        let (mut reads, some): (_, UsedColumns) = (ReadSet::default(), Some([1].into()));
+        reads.add_span(Span::new(*b"a", *b"c"), &some);
+        reads.add_point(b"b", &some);
+        assert_eq!(reads.len(), 1);
+        reads.add_point(b"c", &some);
+        reads.add_point(b"a", &Some([2].into()));
+        assert_eq!(reads.len(), 3);
+        reads.sort_points();
+        assert!(reads.cursor().was_read(b"b"));
+    }
+
+    #[test]
+    fn a_cursor_finds_near_and_distant_keys() {
+        let mut reads = ReadSet::default();
+        (0..60).step_by(3).for_each(|key| reads.add_point(&[key], &None));
+        reads.add_overwritten((0..60).step_by(10).map(|key| Span::new([key], [key + 2])), 1);
+        reads.sort_points();
+        for step in 1..30 {
+            let mut cursor = reads.cursor();
+            for key in (0..70).step_by(step) {
+                assert_eq!(cursor.was_read(&[key]), key < 60 && (key % 3 == 0 || key % 10 < 2), "{key} by {step}");
+            }
+        }
     }
 
     #[test]
@@ -392,7 +448,7 @@ mod tests {
         assert!(spans.len() <= MAX_READ_SET_SPANS && spans.iter().all(|read| read.columns == some));
         assert!(!spans.iter().any(|read| read.span.contains(&[2])));
         reads.sort_points();
-        assert!(scattered(1).chain(scattered(3)).all(|key| reads.was_read(&key)));
+        assert!(scattered(1).chain(scattered(3)).all(|key| reads.cursor().was_read(&key)));
     }
 
     #[test]
@@ -406,7 +462,7 @@ mod tests {
             (plain(&[Span::point(b"a")]), encoded_span_bytes(b"a", b"a", &None))
         );
         reads.sort_points();
-        assert_eq!([b"a", b"b", b"c"].map(|key| reads.was_read(key)), [true, true, false]);
+        assert_eq!([b"a", b"b", b"c"].map(|key| reads.cursor().was_read(key)), [true, true, false]);
     }
 
     #[test]
@@ -421,7 +477,7 @@ mod tests {
         assert_eq!(reads.spans(|key| key[0] == 1), plain(&[Span::point(&[2])]));
         assert!(reads.overwritten().count() <= MAX_OVERWRITTEN_SPANS);
         reads.sort_points();
-        assert!(scattered(1).all(|key| reads.was_read(&key)));
+        assert!(scattered(1).all(|key| reads.cursor().was_read(&key)));
         reads.undo(6);
         let spans = reads.spans(|_| false);
         let before = |key: &[u8]| spans.partition_point(|read| read.span.start.as_slice() <= key) - 1;

@@ -12,6 +12,7 @@ mod history;
 mod inserts;
 mod large_values;
 mod lock_order;
+mod medium;
 mod merges;
 mod oracle;
 mod past;
