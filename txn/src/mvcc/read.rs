@@ -1,4 +1,7 @@
 //! Reading versions from an engine.
+//!
+//! The many keys of one request share a cursor, which only moves forward. Keys that do not ascend are read ahead in their sorted
+//! order, and then answered in the caller's. Locks are taken before that, so they keep the caller's order too.
 
 use super::piece;
 use super::unresolved::UnresolvedAttempts;
@@ -24,6 +27,8 @@ pub(super) const HISTORY_SEEK_COST_BYTES: usize = 1024;
 const TOMBSTONE_COST_BYTES: usize = 64;
 /// The pairs that a scan makes room for with its first one.
 const INITIAL_SCAN_CAPACITY: usize = 16;
+/// The bytes of values after which no more keys are read ahead. A reply may have no room for them, since it takes the caller's first keys.
+const MAX_READ_AHEAD_BYTES: usize = 1 << 20;
 /// Stands for an aborted insert in a walk, which must be able to stop there.
 const ABSENT_VERSION: Version = Version { id: TxnId(0), value: None };
 
@@ -40,9 +45,21 @@ pub struct MvccReader<'a> {
 pub struct KeyReader<'a> {
     versions: MvccReader<'a>,
     at: TxnId,
-    /// Set if the keys are many and ascend.
-    lookup: Option<Box<SortedLookup<'a>>>,
+    source: KeySource<'a>,
 }
+
+/// The way in which a [`KeyReader`] gets the values in Data.
+enum KeySource<'a> {
+    /// One by one, for few keys.
+    Single,
+    /// From a cursor, for many keys that ascend.
+    Ascending(Box<SortedLookup<'a>>),
+    /// From the values that were read ahead, for many keys in another order.
+    ReadAhead(std::vec::IntoIter<ReadAheadKey<'a>>),
+}
+
+/// A key and its value in Data. The outer `None` says that it was not read ahead; the inner one, that it is absent.
+type ReadAheadKey<'a> = (&'a [u8], Option<Option<Bytes>>);
 
 /// The newest version of a key.
 #[derive(Clone, Debug)]
@@ -116,14 +133,61 @@ impl<'a> MvccReader<'a> {
     }
 
     /// A reader of `keys` at `at`. It must not be kept over a wait: its cursor would miss the write that was waited for.
-    pub fn key_reader<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
+    pub fn key_reader<'k: 'a>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
         let is_many = keys.clone().nth(SortedLookup::POINT_LOOKUPS_BEFORE_SCAN).is_some();
-        let ascend = is_many && keys.clone().is_sorted_by(|key, next| key < next);
-        let bounds = if ascend { keys.clone().next().zip(keys.last()) } else { None };
-        let span = bounds.map(|(first, last)| Span::new(first, Span::point(last).end));
-        let lookup = span
-            .map(|span| Box::new(SortedLookup::with_row_cache(self.engine, span, self.min_needed_tombstone_id(at))));
-        KeyReader { versions: self, at, lookup }
+        let source = if !is_many {
+            KeySource::Single
+        } else if keys.clone().is_sorted_by(|key, next| key < next)
+            && let Some((first, last)) = keys.clone().next().zip(keys.clone().last())
+        {
+            KeySource::Ascending(Box::new(self.sorted_lookup(first, last, at)))
+        } else {
+            KeySource::ReadAhead(self.read_ahead(keys, at).into_iter())
+        };
+        KeyReader { versions: self, at, source }
+    }
+
+    fn sorted_lookup(&self, first: &[u8], last: &[u8], at: TxnId) -> SortedLookup<'a> {
+        let span = Span::new(first, Span::point(last).end);
+        SortedLookup::with_row_cache(self.engine, span, self.min_needed_tombstone_id(at))
+    }
+
+    /// Whether an intent may stand for the newest version of `key`. Intents must be read before Data, so no cursor can serve it.
+    fn may_have_intent(&self, key: &[u8]) -> bool {
+        self.unresolved.is_some_and(|unresolved| unresolved.span().contains(key))
+    }
+
+    /// The values in Data of `keys`, in their order, as far as they are cached or [`MAX_READ_AHEAD_BYTES`] allows.
+    fn read_ahead<'k>(&self, keys: impl Iterator<Item = &'k [u8]>, at: TxnId) -> Vec<ReadAheadKey<'k>> {
+        // A cached key costs less than its sorting would.
+        let mut all = Vec::with_capacity(keys.size_hint().1.unwrap_or_default());
+        let mut missing = Vec::new();
+        for key in keys {
+            let cached = self.engine.cached(key);
+            if cached.is_none() && !self.may_have_intent(key) {
+                missing.push((0, key, all.len()));
+            }
+            all.push((key, cached));
+        }
+
+        // The cursor reads the others.
+        sort_keys(&mut missing);
+        let Some(((_, first, _), (_, last, _))) = missing.first().zip(missing.last()) else { return all };
+        let mut lookup = self.sorted_lookup(first, last, at);
+        let mut bytes = 0;
+        for same in missing.chunk_by(|(head, key, _), (next_head, next, _)| head == next_head && key == next) {
+            // A key that fails does so again in its turn, if the reply has room for it.
+            let Ok(stored) = lookup.get(same[0].1) else { break };
+            bytes += stored.as_ref().map_or(0, Bytes::len);
+            for (.., place) in &same[1..] {
+                all[*place].1 = Some(stored.clone());
+            }
+            all[same[0].2].1 = Some(stored);
+            if bytes >= MAX_READ_AHEAD_BYTES {
+                break;
+            }
+        }
+        all
     }
 
     /// The pairs of `span` as of `at`, ascending or descending.
@@ -344,12 +408,17 @@ impl KeyReader<'_> {
     /// The newest version of the next key up to the reader's ID. A tombstone may be left out, as in a scan.
     pub fn version(&mut self, key: &[u8]) -> Result<Option<Version>, Error> {
         let versions = self.versions;
-        let top = match &mut self.lookup {
-            // Intents must be read before Data, which the cursor may show as of an earlier moment.
-            Some(lookup) if versions.unresolved.is_none_or(|known| !known.span().contains(key)) => {
-                versions.pick_newest(key, None, lookup.get(key)?)?
+        let stored = match &mut self.source {
+            KeySource::Ascending(lookup) if !versions.may_have_intent(key) => Some(lookup.get(key)?),
+            KeySource::ReadAhead(keys) => {
+                let next = keys.next().filter(|(own, _)| *own == key && !versions.may_have_intent(key));
+                next.and_then(|(_, stored)| stored)
             }
-            _ => versions.newest_with_intent(key)?,
+            KeySource::Ascending(_) | KeySource::Single => None,
+        };
+        let top = match stored {
+            Some(stored) => versions.pick_newest(key, None, stored)?,
+            None => versions.newest_with_intent(key)?,
         };
         top.map_or(Ok(None), |top| versions.as_of(key, top, self.at))
     }
@@ -412,6 +481,24 @@ where
             }
         }
     }
+}
+
+/// Sorts keys, each with its place. The number before each becomes its first bytes after those that all share, which decides most
+/// comparisons.
+fn sort_keys(keys: &mut [(u64, &[u8], usize)]) {
+    let Some(&(_, first, _)) = keys.first() else { return };
+    let mut shared = first;
+    for (_, key, _) in &*keys {
+        if !key.starts_with(shared) {
+            shared = &shared[..shared.iter().zip(*key).take_while(|(one, other)| one == other).count()];
+        }
+    }
+    for (head, key, _) in &mut *keys {
+        let rest = &key[shared.len()..];
+        *head = rest.iter().take(8).enumerate().fold(0, |head, (at, byte)| head | u64::from(*byte) << (56 - 8 * at));
+    }
+    #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+    keys.sort_unstable_by(|one, other| one.0.cmp(&other.0).then_with(|| one.1.cmp(other.1)));
 }
 
 /// The cost of looking up the version before this one, counted in bytes.

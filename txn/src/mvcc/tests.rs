@@ -65,8 +65,16 @@ fn pages(engine: &MemoryEngine, at: TxnId, reverse: bool) -> Vec<(u8, u8)> {
 fn read_together(versions: MvccReader<'_>, at: TxnId) -> Vec<(u8, u8)> {
     // Many absent keys come first, so that the cursor begins among the least ones.
     let keys = Vec::from_iter((0..20).map(|key| vec![0, key]).chain((1..32).map(|key| vec![key])));
-    let mut gets = versions.key_reader(keys.iter().map(Vec::as_slice), at);
-    keys.iter().filter_map(|key| Some((key[0], gets.version(key).unwrap()?.value?[0]))).collect()
+    let read = |keys: &[Vec<u8>]| {
+        let mut gets = versions.key_reader(keys.iter().map(Vec::as_slice), at);
+        Vec::from_iter(keys.iter().map(|key| Some((key[0], gets.version(key).unwrap()?.value?[0]))))
+    };
+    let ascending = read(&keys);
+    // Each key comes twice, in another order.
+    let places = Vec::from_iter((0..2 * keys.len()).map(|step| step * 7 % keys.len()));
+    let scattered = read(&Vec::from_iter(places.iter().map(|place| keys[*place].clone())));
+    assert_eq!(scattered, Vec::from_iter(places.iter().map(|place| ascending[*place])));
+    ascending.into_iter().flatten().collect()
 }
 
 /// The first key of `span` that changed, searched one key at a time.
