@@ -5,6 +5,9 @@
 //! that counts for every key. Each step only ever raises what a writer must exceed (two keys with one hash share their
 //! entries), so forgetting costs a writer another ID, never a wrong answer.
 //!
+//! A span of all keys with one prefix, as a lookup in an index reads it, is kept like a point, by the hash of that prefix. A writer
+//! looks up its own prefixes, of those lengths that were read.
+//!
 //! An entry remembers its attempt, because an attempt that recorded its own reads at C must still be able to write at C.
 //! Own entries above the ID of a write are not ignored: they may hide another attempt's read below.
 
@@ -18,6 +21,9 @@ const MAX_GENERATION_POINTS: usize = 32 << 10;
 /// Maximum number of steps in a generation, and maximum bytes of their keys.
 const MAX_GENERATION_INTERVALS: usize = 8 << 10;
 const MAX_GENERATION_BYTES: usize = 4 << 20;
+
+/// A longer prefix is kept as a step. This bounds the lookups for a written key.
+const MAX_HASHED_PREFIX_BYTES: usize = 63;
 
 /// The memory of a point, and of a step beside its keys, in tables that are not quite full.
 const POINT_ENTRY_BYTES: usize = size_of::<(u64, ReadTimestamp)>() * 8 / 7;
@@ -60,6 +66,8 @@ pub struct TimestampCache {
 #[derive(Debug, Default)]
 struct Generation {
     points: HashMap<u64, ReadTimestamp, ahash::RandomState>,
+    /// Has a bit for each length of the prefixes among the points.
+    prefix_lengths: u64,
     spans: ReadIntervalMap,
     /// Approximate size of the keys in `spans`.
     bytes: usize,
@@ -80,8 +88,12 @@ impl Default for TimestampCache {
 impl TimestampCache {
     /// Records that `attempt` has read `key` at `id`.
     pub fn record_key(&mut self, key: &[u8], id: TxnId, attempt: Attempt) {
+        self.record_hash(self.hasher.hash_one(key), id, attempt);
+    }
+
+    #[inline]
+    fn record_hash(&mut self, hash: u64, id: TxnId, attempt: Attempt) {
         let read = ReadTimestamp { id, by: Some(attempt) };
-        let hash = self.hasher.hash_one(key);
         let entry = self.young.points.entry(hash).or_default();
         *entry = entry.merge(read);
         self.note_id_and_maybe_rotate(id);
@@ -91,6 +103,10 @@ impl TimestampCache {
     pub fn record_span(&mut self, span: &Span, id: TxnId, attempt: Attempt) {
         if let Some(key) = span.single_key() {
             return self.record_key(key, id, attempt);
+        }
+        if span.start.len() <= MAX_HASHED_PREFIX_BYTES && is_prefix_span(span) {
+            self.young.prefix_lengths |= 1 << span.start.len();
+            return self.record_hash(hash_prefix(&self.hasher, &span.start), id, attempt);
         }
         let steps = self.young.spans.0.len();
         self.young.spans.raise(span, ReadTimestamp { id, by: Some(attempt) });
@@ -103,7 +119,7 @@ impl TimestampCache {
     /// The read timestamp of `key`. Reads below `from` may be left out, so a fresh commit ID needs no search.
     pub fn last_read(&self, key: &[u8], from: TxnId) -> ReadTimestamp {
         let reaching = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest >= from);
-        let reads = reaching.map(|generation| generation.last_read(key, self.hasher.hash_one(key)));
+        let reads = reaching.map(|generation| generation.last_read(key, &self.hasher));
         reads.fold(ReadTimestamp { id: self.low, by: None }, ReadTimestamp::merge)
     }
 
@@ -141,15 +157,37 @@ impl Generation {
     fn new() -> Generation {
         Generation {
             points: HashMap::with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4)),
+            prefix_lengths: 0,
             spans: ReadIntervalMap::default(),
             bytes: 0,
             greatest: TxnId(0),
         }
     }
 
-    fn last_read(&self, key: &[u8], hash: u64) -> ReadTimestamp {
-        self.points.get(&hash).copied().unwrap_or_default().merge(self.spans.at(key))
+    fn last_read(&self, key: &[u8], hasher: &ahash::RandomState) -> ReadTimestamp {
+        let point = |hash: u64| self.points.get(&hash).copied().unwrap_or_default();
+        let mut read = point(hasher.hash_one(key)).merge(self.spans.at(key));
+        let mut lengths = self.prefix_lengths;
+        while lengths != 0
+            && let Some(prefix) = key.get(..lengths.trailing_zeros() as usize)
+        {
+            read = read.merge(point(hash_prefix(hasher, prefix)));
+            lengths &= lengths - 1;
+        }
+        read
     }
+}
+
+/// Differs from the hash of the same bytes as a key, whose read says nothing about longer keys.
+fn hash_prefix(hasher: &ahash::RandomState, prefix: &[u8]) -> u64 {
+    !hasher.hash_one(prefix)
+}
+
+/// Whether `span` holds exactly the keys that begin with its start.
+fn is_prefix_span(span: &Span) -> bool {
+    let Some((last, before)) = span.end.split_last() else { return false };
+    let Some([own, rest @ ..]) = span.start.strip_prefix(before) else { return false };
+    own.checked_add(1) == Some(*last) && rest.iter().all(|byte| *byte == 0xff)
 }
 
 /// A step function from keys to read timestamps: disjoint steps by their first key.
@@ -283,7 +321,33 @@ mod tests {
         assert_eq!(cache.last_read(b"other", TxnId(5)).id, TxnId(5));
     }
 
+    fn short_key() -> impl Strategy<Value = Vec<u8>> {
+        prop::collection::vec(prop::sample::select(vec![0, 1, 2, 0xfe, 0xff]), 0..4)
+    }
+
     proptest! {
+        #[test]
+        fn a_key_is_read_by_exactly_the_spans_that_hold_it(
+            reads in prop::collection::vec((short_key(), prop::option::of(short_key()), 1u64..6, 1u64..3), 1..12),
+            keys in prop::collection::vec(short_key(), 40),
+        ) {
+            let mut cache = TimestampCache::default();
+            let mut model = Vec::new();
+            for (at, (start, end, id, by)) in reads.into_iter().enumerate() {
+                let span = end.map_or_else(|| Span::prefix(&start), |end| Span::new(start.clone(), end));
+                cache.record_span(&span, TxnId(id), attempt(by));
+                model.push((span, ReadTimestamp { id: TxnId(id), by: Some(attempt(by)) }));
+                if at == 5 {
+                    cache.rotate_generations();
+                }
+            }
+            for key in keys {
+                let holding = model.iter().filter(|(span, _)| span.contains(&key));
+                let expected = holding.fold(ReadTimestamp::default(), |all, (_, read)| all.merge(*read));
+                prop_assert_eq!(cache.last_read(&key, TxnId(0)), expected);
+            }
+        }
+
         #[test]
         fn steps_equal_a_map_per_key(spans in prop::collection::vec((0u8..20, 1u8..8, 1u64..6, 1u64..3), 1..40)) {
             let mut steps = ReadIntervalMap::default();
