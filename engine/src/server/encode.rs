@@ -182,6 +182,11 @@ impl MessageWriter {
             Value::Text(text) | Value::Json(text) | Value::Bpchar(text) if ty.form().is_none() => {
                 self.put_length_prefixed(text)
             }
+            _ if matches!(ty, Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_))
+                && let Some((coefficient, scale)) = as_small_number(value) =>
+            {
+                put_number(coefficient, scale, &mut self.buffer);
+            }
             _ => {
                 let mut text = std::mem::take(&mut self.scratch);
                 text.clear();

@@ -9,6 +9,9 @@ use quorate_net::runtime::box_in_place;
 use quorate_txn::{LockMode, LockWait, Page, Scan, UsedColumns};
 use quorate_types::error::Result;
 
+/// Fewer keys go through the transaction's cache of rows, where a later statement may find them.
+const MIN_KEYS_FOR_PLAIN_CALL: usize = 8;
+
 type OptionalRowLock = Option<(LockMode, LockWait)>;
 
 impl Context<'_> {
@@ -38,6 +41,12 @@ impl Context<'_> {
             && let Some(values) = batching.batched_rows(keys, columns)?
         {
             return Ok(values);
+        }
+        if lock.is_none() && keys.len() >= MIN_KEYS_FOR_PLAIN_CALL {
+            let borrowed = Vec::from_iter(keys.iter().map(Vec::as_slice));
+            if let Some(values) = self.reader().get_many_partial_now(&borrowed, columns)? {
+                return Ok(values);
+            }
         }
         Ok(self.reader().get_many_partial(keys, lock, columns).await?)
     }

@@ -9,7 +9,7 @@
 //!
 //! Invariant: a plain read that declines has waited in no queue, and keeps no lock that it could release.
 
-use super::read::{MAX_READ_REPLY_BYTES, READ_NEWEST_ID, limits_of};
+use super::read::{MAX_READ_REPLY_BYTES, MIN_SPANS_FOR_SHARED_CURSOR, READ_NEWEST_ID, limits_of};
 use crate::TxnId;
 use crate::api::{HeldLocks, LockRetention, RangeRequest, Read, ReadResult, Request, TxnMeta};
 use crate::mvcc::{MvccReader, ScanResult, UnresolvedAttempts};
@@ -77,6 +77,42 @@ impl Participant {
         let scanned = self.read_admitted(&view, meta, &[span], scan)?;
         self.count_plain_read(meta, || vec![Read::Scan { span: span.clone(), limit, reverse }]);
         Some(scanned)
+    }
+
+    /// The pairs at S of the first of `spans`, which ascend and are disjoint, up to `limit` in all. Only the last result may have a `resume`.
+    pub(crate) fn scan_many_now(
+        &self,
+        generation: u64,
+        meta: &TxnMeta,
+        spans: &[Span],
+        limit: u64,
+    ) -> Option<Vec<ScanResult>> {
+        let bounds = Span::new(spans.first()?.start.as_slice(), spans.last()?.end.as_slice());
+        let view = self.ready_view(generation).ok().filter(|view| view.descriptor.span.covers(&bounds))?;
+        let at = meta.read_id;
+        let results = self.read_admitted(&view, meta, &Vec::from_iter(spans), |versions| {
+            let mut cursor = (spans.len() >= MIN_SPANS_FOR_SHARED_CURSOR).then(|| versions.span_cursor(&bounds, at));
+            let mut left = limits_of(limit, MAX_READ_REPLY_BYTES);
+            let mut results = Vec::with_capacity(spans.len());
+            for span in spans {
+                let scanned = match &mut cursor {
+                    Some(cursor) => versions.scan_next(&mut **cursor, span, at, left)?,
+                    None => versions.scan_at(span, at, false, left)?,
+                };
+                let bytes = scanned.pairs.iter().map(|(key, value)| key.len() + value.len()).sum();
+                left.pairs -= scanned.pairs.len();
+                left.bytes = left.bytes.saturating_sub(bytes);
+                let is_last = scanned.resume.is_some() || left.pairs == 0 || left.bytes == 0;
+                results.push(scanned);
+                if is_last {
+                    break;
+                }
+            }
+            Ok(results)
+        })?;
+        let read = |span: &Span| Read::Scan { span: span.clone(), limit, reverse: false };
+        self.count_plain_read(meta, || spans.iter().map(read).collect());
+        Some(results)
     }
 
     /// The results of a [`Request::Read`] without locks.

@@ -27,7 +27,7 @@ pub(super) const MAX_REFRESH_STEP_BYTES: usize = 4 << 20;
 pub(in crate::participant) const READ_NEWEST_ID: TxnId = TxnId(u64::MAX);
 
 /// From this many spans in a request on, one cursor for all is cheaper than a scan for each.
-const MIN_SPANS_FOR_SHARED_CURSOR: usize = 8;
+pub(super) const MIN_SPANS_FOR_SHARED_CURSOR: usize = 8;
 
 /// The results of a request's reads.
 #[derive(Debug, Default)]

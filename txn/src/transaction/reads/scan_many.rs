@@ -94,6 +94,54 @@ impl Transaction {
         Ok(pages)
     }
 
+    /// Reads `spans` as one ascending scan without locks, by a plain call. Returns a page of at most `limit` pairs and the number of spans
+    /// that it has begun; its `resume` is the rest of the last of them. The page may end early, even before its first pair.
+    ///
+    /// It declines with `None` unless the spans ascend and are disjoint, one range of this node has all, and the transaction has written
+    /// in none.
+    ///
+    /// # Errors
+    /// As [`Transaction::get`].
+    pub fn scan_many_now(
+        &mut self,
+        spans: &[Span],
+        limit: u64,
+        columns: &UsedColumns,
+    ) -> Result<Option<(Page, usize)>> {
+        self.check_open()?;
+        let spans = &spans[..spans.len().min(SPANS_PER_REQUEST)];
+        let Some((route, leader)) = spans.first().and_then(|span| self.own_leaseholder(&span.start)) else {
+            return Ok(None);
+        };
+        let is_ordinary = spans.iter().all(|span| span.start < span.end && check_bounds(span).is_ok())
+            && spans.is_sorted_by(|span, next| span.end <= next.start);
+        let meets_own_writes = self.has_writes() && spans.iter().any(|span| self.writes.overlay().may_overlap(span));
+        if limit == 0 || !is_ordinary || meets_own_writes || self.needs_spill() {
+            return Ok(None);
+        }
+        let Some(results) = leader.scan_many_now(route.descriptor.generation, &self.meta(), spans, limit) else {
+            return Ok(None);
+        };
+        if results.iter().flat_map(|scanned| &scanned.pairs).any(|(_, row)| has_large_values(row)) {
+            return Ok(None);
+        }
+        self.count_read(&route);
+        self.shrink_read_set();
+
+        // Only the parts that were scanned enter the read set.
+        let begun = results.len();
+        let pairs = Vec::with_capacity(results.iter().map(|scanned| scanned.pairs.len()).sum());
+        let mut page = Page { pairs, resume: None };
+        let unlocked = Scan::all(Span::new([], []));
+        for (span, mut scanned) in spans.iter().zip(results) {
+            let covered = scanned.resume.as_ref().map(|resume| scanned_part(span, resume, false));
+            self.record_span_read(covered.as_ref().unwrap_or(span), &scanned.pairs, &unlocked, columns);
+            page.pairs.append(&mut scanned.pairs);
+            page.resume = scanned.resume;
+        }
+        Ok(Some((page, begun)))
+    }
+
     /// Extends the pages at the indexes `open` from the next range of each; returns those that continue in another
     /// range.
     async fn scan_round(

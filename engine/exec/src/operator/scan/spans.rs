@@ -1,7 +1,7 @@
 //! Many short spans of one scan, as of `IN` on an index, read with one request for each range.
 //!
 //! A page takes the spans in order, up to the first one that is cut short. The answers after that are dropped, and the
-//! next batch is sized by how many this one used.
+//! next batch is sized by how many this one used. Spans in one range of this node are read by a plain call.
 
 use crate::eval::Context;
 use crate::key_spans::{expand_array_spans, scan_spans};
@@ -24,10 +24,36 @@ pub async fn read_spans(
     columns: &UsedColumns,
     context: &mut Context<'_>,
 ) -> Result<Page> {
-    let like_first = |span: &Span| Scan { span: span.clone(), ..first };
-    let scans: Vec<Scan> = [&first.span].into_iter().chain(behind.iter()).take(*width).map(like_first).collect();
-    let (mut whole, mut taken) = (Page::default(), 0);
-    for page in context.scan_pages(&scans, columns).await? {
+    let Scan { span, limit, reverse, lock, looks_only } = first;
+    behind.push_front(span);
+    let offered = behind.len().min(*width);
+    let spans = &behind.make_contiguous()[..offered];
+    let is_plain = lock.is_none() && !reverse && !looks_only && context.env.batching.is_none();
+    let read = if is_plain { context.reader().scan_many_now(spans, entries as u64, columns)? } else { None };
+    let (whole, taken) = match read {
+        Some((page, taken)) => {
+            // A long run of deleted rows ends page after page early, and must not keep the thread.
+            if page.resume.is_some() && page.pairs.len() < entries {
+                tokio::task::yield_now().await;
+            }
+            (page, taken)
+        }
+        None => {
+            let scans = spans.iter().map(|span| Scan { span: span.clone(), limit, reverse, lock, looks_only });
+            join_pages(context.scan_pages(&Vec::from_iter(scans), columns).await?, entries)
+        }
+    };
+    behind.drain(..taken);
+    let has_room = taken == offered && whole.resume.is_none() && whole.pairs.len() < entries;
+    *width = if has_room { (taken * 4).min(BATCH_ROWS) } else { taken };
+    Ok(whole)
+}
+
+/// The first `pages` as one, until that has so many `entries`, and their number.
+fn join_pages(pages: Vec<Page>, entries: usize) -> (Page, usize) {
+    let mut whole = Page::default();
+    let mut taken = 0;
+    for page in pages {
         if whole.resume.is_some() || whole.pairs.len() >= entries || is_unanswered(&page) {
             break;
         }
@@ -35,11 +61,7 @@ pub async fn read_spans(
         whole.resume = page.resume;
         taken += 1;
     }
-    let taken = taken.max(1);
-    behind.drain(..taken - 1);
-    let has_room = taken == scans.len() && whole.resume.is_none() && whole.pairs.len() < entries;
-    *width = if has_room { (taken * 4).min(BATCH_ROWS) } else { taken };
-    Ok(whole)
+    (whole, taken.max(1))
 }
 
 /// Whether the spans of a scan have fewer than so many `entries`. The answer only chooses between two ways to the same rows, so
