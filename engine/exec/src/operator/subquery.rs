@@ -10,9 +10,11 @@
 //! This needs no knowledge of the plan. The number of rounds is the depth of dependent reads, and nothing is read that
 //! a run would not have read alone, so guards, limits and the read set are unchanged. Repeating a run costs CPU, which
 //! a local read does not earn back. So runs go one by one until one of them has sent a request to another node.
+//! The read of one primary key needs no rounds (`scan/correlated.rs`).
 //!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs once for each row.
 
+use super::scan::correlated::KeySubquery;
 use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;
@@ -62,6 +64,14 @@ impl SubqueryRunner {
         if outer.len() < 2 || !*self.is_repeatable.get_or_insert_with(|| is_repeatable(&self.tree)) {
             let Some(row) = outer.first() else { return Ok(Vec::new()) };
             return Ok(vec![self.run_once(row, &mut memory, context).await?]);
+        }
+        if !context.env.may_recurse()
+            && let Some(lookup) = KeySubquery::of(&self.tree)
+        {
+            let results = box_in_place(|| lookup.run(outer, &mut memory, context)).await?;
+            let is_cut = results.len() < outer.len();
+            self.width = if is_cut { results.len() } else { (2 * self.width).min(BATCH_ROWS) };
+            return Ok(results);
         }
         if is_inner {
             return box_in_place(|| self.run_nested(outer, &mut memory, context)).await;

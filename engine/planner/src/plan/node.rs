@@ -373,6 +373,17 @@ pub struct SkipScanSpec {
 }
 
 impl Scan {
+    /// The span of a scan that only reads the row of one primary key, without a lock.
+    pub fn sole_primary_key(&self) -> Option<&IndexSpan> {
+        let [span] = self.spans.as_slice() else { return None };
+        let primary = &self.table.primary;
+        let is_key = self.is_point && self.index == primary.id && span.equal.len() == primary.columns.len();
+        let is_plain = span.any.is_none() && self.skip.is_none() && self.search.is_none() && self.nearest.is_none();
+        let is_unlocked = self.lock.is_none() && self.lock_above.is_none();
+        let allows_row = |limit: &Expr| limit.as_literal().and_then(|count| count.as_i64()) >= Some(1);
+        (is_key && is_plain && is_unlocked && self.limit.as_ref().is_none_or(allows_row)).then_some(span)
+    }
+
     /// Whether it reads for SKIP LOCKED. The transaction then depends on the rows that it locks, not on those that it looks at.
     pub fn skips_locked(&self) -> bool {
         self.lock.or(self.lock_above).is_some_and(|lock| lock.wait == LockWait::SkipLocked)

@@ -3,6 +3,7 @@
 //! ```text
 //!   point, primary      get                       one request; a plain call in a plan for one key (single.rs)
 //!   points              get_part                  one request per range (points.rs)
+//!   a subquery's point  get_part                  for many outer rows at once (correlated.rs)
 //!   spans, primary      scan                      page by page; long ones at the leaseholders (pushdown.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
@@ -19,6 +20,7 @@
 //!
 //! A scan locks only if all its rows come out of the query, and no more than its limit. Otherwise `lock.rs` does.
 
+pub(super) mod correlated;
 mod entries;
 mod fetch;
 mod inverted;
@@ -256,6 +258,14 @@ impl ScanOperator {
         layout: &ScanLayout,
         context: &mut Context<'_>,
     ) -> Result<Vec<Row>> {
+        if self.undecoded.is_some() && self.returned == 0 {
+            let values = context.get_rows(self.points.as_slice(), None, &layout.used).await?;
+            let keys = self.points.by_ref().take(values.len()).count();
+            let stored = Vec::from_iter(values.into_iter().flatten());
+            context.count_entries(stored.len());
+            context.env.facts.state.activity.count_scans(scan, keys, stored.len());
+            return self.keep_or_decode(layout, stored);
+        }
         let mut rows = Vec::with_capacity(self.points.len());
         let part =
             points::read_next_keys(scan, layout, self.points.as_slice(), &mut |_, row| rows.push(row), context).await?;

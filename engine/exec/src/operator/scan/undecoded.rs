@@ -44,7 +44,7 @@ impl ScanOperator {
     /// Keeps the first stored rows and ends the scan, if they are its whole result. Otherwise decodes them.
     pub(super) fn keep_or_decode(&mut self, layout: &ScanLayout, mut stored: Vec<Bytes>) -> Result<Vec<Row>> {
         let left = self.left.map_or(usize::MAX, |left| left as usize);
-        let is_whole = stored.len() >= left || self.spans.is_empty() && self.entries.len() == 0;
+        let is_whole = stored.len() >= left || self.spans.is_empty() && self.entries.len() + self.points.len() == 0;
         if !is_whole || !stored.iter().all(|it| row::is_fully_inline(it)) {
             return stored.iter().map(|it| layout.decode_row(it)).collect();
         }

@@ -32,6 +32,8 @@ const CACHE_LOOKUP_COST: f64 = 150.0;
 const CACHE_INSERT_COST: f64 = 150.0;
 /// The extra cost of a read that is sent alone rather than in a batch: its request, its admission and its iterators.
 const REQUEST_COST: f64 = 4_000.0;
+/// The cost of a run that reads one primary key, apart from that of its row. The executor reads the keys of many runs together.
+const KEY_RUN_COST: f64 = 200.0;
 /// The share of the present cost that another way must stay below, since its estimates are less sure.
 const REQUIRED_COST_RATIO: f64 = 0.7;
 
@@ -90,7 +92,8 @@ impl Planner {
         let distinct = self.estimator.estimate_groups(&columns.iter().map(Col::expr).collect::<Vec<_>>(), runs);
         let rows = if one_is_enough { 1.0 } else { per_row.rows.max(1.0) };
         let begin = run_startup_cost(&per_row);
-        let each = |runs: f64| begin + cost::node_cost(&per_row, runs).of_fraction(rows / per_row.rows.max(1.0));
+        let rerun = if reads_one_primary_key(&per_row) { KEY_RUN_COST } else { begin };
+        let each = |runs: f64| rerun + cost::node_cost(&per_row, runs).of_fraction(rows / per_row.rows.max(1.0));
         let kept = runs * CACHE_LOOKUP_COST + distinct * CACHE_INSERT_COST * (1.0 + rows);
         let (mut least, mut memoizes) = (runs * each(runs), false);
         if self.allows(OptimizerRule::Memoize) && kept + distinct * each(distinct) < REQUIRED_COST_RATIO * least {
@@ -182,6 +185,12 @@ fn memoize_node(per_row: Node, pass: Option<Node>, memoize: Memoize) -> Node {
 /// The cost of each run of a plan, apart from that of its rows.
 pub(in crate::optimizer) fn run_startup_cost(node: &Node) -> f64 {
     cost::RERUN_COST + REQUEST_COST * min_requests_per_run(node)
+}
+
+/// Whether a plan is the scan of one primary key, perhaps below a projection.
+fn reads_one_primary_key(node: &Node) -> bool {
+    let leaf = if let NodeKind::Project { input, .. } = &node.kind { input } else { node };
+    matches!(&leaf.kind, NodeKind::Scan(scan) if scan.sole_primary_key().is_some())
 }
 
 /// The reads of tables that each run of a plan sends at least. Hashed relations serve all runs.
