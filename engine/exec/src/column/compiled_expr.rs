@@ -178,7 +178,9 @@ fn escaped_like_kernel(expr: &Expr, env: &Env) -> Option<Kernel> {
 /// each run, so there the row evaluator's set is used instead.
 fn long_in_list_kernel(expr: &Expr, env: &Env) -> Option<Kernel> {
     let Expr::InList { input, list, negated } = expr else { return None };
-    let varies = &mut |part: &Expr| !matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Cast { .. });
+    let varies = &mut |part: &Expr| {
+        !matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Cast { .. } | Expr::Negate { .. })
+    };
     if !env.outer.is_empty() || list.iter().any(|candidate| candidate.any(varies)) {
         return None;
     }

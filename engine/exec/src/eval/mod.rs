@@ -12,6 +12,7 @@
 //!   upcalls.rs           `Upcalls`: the interface to the layers above
 //!   call.rs              calls of built-in functions
 //!   nested_future.rs     stack for the recursion through routines
+//!   integers.rs          arithmetic on integers, without a value for each step
 //!   operator_kernel.rs   binary operators
 //!   domain.rs            constraints of domains
 //!   execution_cache.rs              cached sets and relations
@@ -35,6 +36,7 @@ mod domain;
 mod env;
 pub(super) mod execution_cache;
 mod in_use;
+mod integers;
 mod nested_future;
 pub(super) mod nesting;
 mod notice;
@@ -112,6 +114,7 @@ impl Env {
             }
             Expr::Call { .. } if let Some(field) = self.field(expr, row) => Ok(Cow::Borrowed(field)),
             awaited if let Some(value) = self.nesting.value_of(awaited) => Ok(Cow::Borrowed(value)),
+            Expr::Binary { .. } if let Some(value) = self.integer_arithmetic(expr, row) => Ok(Cow::Owned(value)),
             computed => {
                 let value = self.operands.scoped(|| stack::with_enough_stack(|| self.compute(computed, row)))?;
                 self.operands.charge(&value)?;
@@ -274,7 +277,7 @@ impl Env {
         let input = self.eval_borrowed(input, row)?;
         if list.len() >= MIN_HASHED_LIST_LEN {
             let members = self.kept.cached_in_set(list.as_ptr().addr(), || {
-                list.iter().map(|candidate| Some(vec![self.constant_value(candidate)?.clone()])).collect()
+                list.iter().map(|candidate| Some(vec![self.constant_candidate(candidate)?])).collect()
             });
             if let Some(members) = members {
                 return Ok(truth_to_value(
@@ -301,6 +304,19 @@ impl Env {
             Expr::Init { index, .. } => self.init.get(*index)?.as_ref().ok(),
             _ => None,
         }
+    }
+
+    /// The value of a candidate of IN that is the same throughout an execution. A number that was lifted out of a text has its sign
+    /// and its cast around the parameter.
+    fn constant_candidate(&self, candidate: &Expr) -> Option<Value> {
+        let mut inner = candidate;
+        while let Expr::Cast { input, .. } | Expr::Negate { input, .. } = inner
+            && (input.ty().is_integer() || matches!(input.ty(), quorate_types::Type::Numeric(_)))
+        {
+            inner = input;
+        }
+        self.constant_value(inner)?;
+        self.eval(candidate, &[]).ok()
     }
 
     fn eval_any_all(&self, op: CompareOp, left: &Expr, list: &Expr, all: bool, row: &[Value]) -> Result<Value> {

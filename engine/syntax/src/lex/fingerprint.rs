@@ -18,6 +18,8 @@ use std::borrow::Cow;
 
 /// More literals than this are not worth a parameter each (bulk INSERT).
 const MAX_LITERALS: usize = 100;
+/// The numbers in lists of IN are counted apart, up to this many. Planning such a list costs more than reading its rows.
+const MAX_LISTED_NUMBERS: usize = 1_000;
 /// Longer texts are not fingerprinted.
 const MAX_FINGERPRINTED_BYTES: usize = 16 << 10;
 
@@ -136,6 +138,10 @@ struct FingerprintWriter<'a> {
     kept_from: Option<u32>,
     /// The words since `::` or AS may be the name of a type.
     in_type: bool,
+    /// No word and no parenthesis has come since `IN (`.
+    in_list: bool,
+    /// The literals that are numbers in such a list.
+    listed_numbers: usize,
     last: Option<Lexeme>,
 }
 
@@ -148,6 +154,8 @@ impl<'a> FingerprintWriter<'a> {
             depth: 0,
             kept_from: None,
             in_type: false,
+            in_list: false,
+            listed_numbers: 0,
             last: None,
         }
     }
@@ -182,6 +190,7 @@ impl<'a> FingerprintWriter<'a> {
         let start = self.key.len();
         self.key.push_str(&self.sql[lexeme.start..lexeme.end]);
         self.key[start..].make_ascii_lowercase();
+        self.in_list = false;
         match &self.key[start..] {
             "as" => self.in_type = true,
             "order" | "group" | "limit" | "fetch" => self.keep_literals_inline(),
@@ -203,6 +212,7 @@ impl<'a> FingerprintWriter<'a> {
         match self.sql.as_bytes()[lexeme.start] {
             b'(' => {
                 self.depth += 1;
+                self.in_list = self.last.is_some_and(|last| self.sql[last.start..last.end].eq_ignore_ascii_case("in"));
                 if self.in_type {
                     self.keep_literals_inline();
                 }
@@ -213,6 +223,7 @@ impl<'a> FingerprintWriter<'a> {
                     self.kept_from = None;
                 }
                 self.depth = self.depth.saturating_sub(1);
+                self.in_list = false;
                 self.in_type = false;
             }
             b':' => self.in_type = true,
@@ -232,7 +243,9 @@ impl<'a> FingerprintWriter<'a> {
             self.copy_lexeme(lexeme);
             return Some(());
         }
-        if self.literals.len() == MAX_LITERALS {
+        if self.in_list && !is_text && self.listed_numbers < MAX_LISTED_NUMBERS {
+            self.listed_numbers += 1;
+        } else if self.literals.len() - self.listed_numbers == MAX_LITERALS {
             return None;
         }
         let quotes = usize::from(is_text);

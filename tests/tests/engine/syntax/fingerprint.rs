@@ -41,6 +41,18 @@ fn what_must_stay_constant_stays() {
 }
 
 #[test]
+fn only_lists_of_numbers_may_be_long() {
+    let literals = |form: &str, item: &str, count: usize| {
+        fingerprint(&form.replace('?', &vec![item; count].join(", "))).map(|found| found.literals.len())
+    };
+    assert_eq!(literals("select 1 from t where a IN (?)", "-7", 1000), Some(1001));
+    assert_eq!(literals("select 1 from t where a IN (?)", "7", 1100), None);
+    assert_eq!(literals("select 1 from t where a IN (?)", "'x'", 100), None);
+    assert_eq!(literals("select 1 from t where a IN (select ?)", "7", 100), None);
+    assert_eq!(literals("select a IN (1), ? from t", "7", 101), None);
+}
+
+#[test]
 fn other_texts_have_none() {
     for sql in ["begin", "select $1", "select 1; select 2", "select E'a'", "select 'open", "create table t (a int)"] {
         assert_eq!(fingerprint(sql), None, "{sql}");
