@@ -2,6 +2,7 @@
 
 mod aging;
 mod catch_up;
+mod closing;
 mod files;
 mod full_disk;
 mod hold;
