@@ -29,12 +29,33 @@ pub struct WriteBatch {
 
 impl WriteBatch {
     /// Adds a write; `None` deletes.
+    #[inline]
     pub fn push(&mut self, key: &[u8], value: Option<&[u8]>) {
         let start = self.bytes.len();
         self.bytes.reserve(key.len() + value.map_or(0, <[u8]>::len));
         self.bytes.extend_from_slice(key);
-        self.bytes.extend_from_slice(value.unwrap_or_default());
+        if let Some(value) = value {
+            self.bytes.extend_from_slice(value);
+        }
         self.writes.push((start..start + key.len(), value.map(|_| self.bytes.len())));
+    }
+
+    /// Adds the writes of another batch.
+    pub(super) fn append(&mut self, other: &WriteBatch) {
+        let shift = self.bytes.len();
+        let shifted = |(key, end): &(Range<usize>, Option<usize>)| {
+            (key.start + shift..key.end + shift, end.map(|end| end + shift))
+        };
+        self.bytes.extend_from_slice(&other.bytes);
+        self.writes.extend(other.writes.iter().map(shifted));
+    }
+
+    /// The least span that holds all keys; `None` if there are none.
+    pub(super) fn span(&self) -> Option<Span> {
+        let mut keys = self.keys();
+        let first = keys.next()?;
+        let (least, greatest) = keys.fold((first, first), |(least, greatest), key| (least.min(key), greatest.max(key)));
+        Some(Span::new(least, Span::point(greatest).end))
     }
 
     /// Reserves this many more bytes for keys and values.
@@ -66,6 +87,7 @@ impl WriteBatch {
     }
 
     /// Key and value of the write at an index, in arrival order.
+    #[inline]
     pub fn get(&self, place: usize) -> (&[u8], Option<&[u8]>) {
         let (key, end) = &self.writes[place];
         (&self.bytes[key.clone()], end.map(|end| &self.bytes[key.end..end]))
@@ -116,13 +138,16 @@ impl WriteBatch {
 
 /// The first eight bytes, padded with zeros, as a number that sorts like them.
 fn abbreviate_key(bytes: &[u8]) -> u64 {
-    let padded = || std::array::from_fn(|at| bytes.get(at).copied().unwrap_or(0));
-    u64::from_be_bytes(bytes.first_chunk().copied().unwrap_or_else(padded))
+    let padded = || bytes.iter().rev().fold(0, |short, byte| short >> 8 | u64::from(*byte) << 56);
+    bytes.first_chunk().map_or_else(padded, |word| u64::from_be_bytes(*word))
 }
 
 /// The number of leading bytes that two keys share.
+#[inline]
 pub(in crate::transaction) fn common_prefix(one: &[u8], other: &[u8]) -> usize {
-    one.iter().zip(other).take_while(|(one, other)| one == other).count()
+    let words = one.as_chunks::<8>().0.iter().zip(other.as_chunks::<8>().0);
+    let shared = 8 * words.take_while(|(one, other)| one == other).count();
+    shared + one[shared..].iter().zip(&other[shared..]).take_while(|(one, other)| one == other).count()
 }
 
 impl TxnWrites {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   one by one   overlay.rs (laid over its reads)   journal.rs (the newest, in order of arrival)
-//!   in bulk      batch.rs   spilled.rs, runs.rs (sorted blocks, in memory or on disk)
+//!   in bulk      batch.rs   spilled.rs, runs.rs (sorted blocks, in memory or on disk)   unsorted.rs (to be sorted together)
 //!   accounts     memory.rs
 //!   the record   recording.rs (entries for the readers of changes)
 //! ```
@@ -14,6 +14,7 @@ pub(super) mod overlay;
 pub(super) mod recording;
 pub(super) mod runs;
 pub(super) mod spilled;
+mod unsorted;
 
 use super::client::Client;
 use super::options::WriteMark;

@@ -168,7 +168,7 @@ impl WriteOverlay {
     /// Buffers many writes.
     pub fn write_all(&mut self, batch: &WriteBatch, base: BaseVersion) {
         self.sort_journal_into_blocks();
-        self.spilled.add(batch, |_| base);
+        self.spilled.add_batch(batch, base);
     }
 
     /// Counts the deletions in memory that a scan of `span` for `wanted` pairs meets first; the scan requests that many

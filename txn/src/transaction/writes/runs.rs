@@ -90,6 +90,11 @@ impl WriteRuns {
         self.insert_piece(RunPiece::new(std::slice::from_ref(&block), oldest, PieceStorage::Memory(block.clone())));
     }
 
+    /// Adds the pieces of other runs.
+    pub fn add_runs(&mut self, others: &WriteRuns) {
+        others.0.iter().flat_map(|run| run.pieces.iter()).for_each(|piece| self.insert_piece(Arc::clone(piece)));
+    }
+
     fn insert_piece(&mut self, piece: Arc<RunPiece>) {
         let at = self.0.iter().position(|run| run.pieces.is_disjoint_from(&piece)).unwrap_or_else(|| {
             self.0.push(WriteRun::default());
@@ -145,8 +150,9 @@ impl WriteRuns {
             builder.push(&last, &[&values]);
             keys += 1;
             goes_on = pairs.advance()?;
-            let is_at_gap =
-                !goes_on || gaps < MAX_GAP_SPLITS_PER_MERGE && should_split_at_gap(&first, &last, keys, pairs.key());
+            let is_gap_wide =
+                || should_split_at_gap(keys, common_prefix(&first, &last), common_prefix(&last, pairs.key()));
+            let is_at_gap = !goes_on || gaps < MAX_GAP_SPLITS_PER_MERGE && is_gap_wide();
             gaps += usize::from(is_at_gap);
             if builder.size() >= block_bytes || is_at_gap {
                 bytes += builder.size();
@@ -175,11 +181,11 @@ impl WriteRuns {
     }
 }
 
-/// Whether a piece of `count` keys from `first` to `last` ends before `next`, because the gap is wide.
+/// Whether a piece of `count` keys ends before the next key, because the gap is wide. Its keys share `piece_prefix` bytes, and
+/// the last one shares `gap_prefix` with the next.
 /// A piece that reached from one index into the next would be searched for every later key of an ascending load.
-pub(super) fn should_split_at_gap(first: &[u8], last: &[u8], count: usize, next: &[u8]) -> bool {
-    count >= MIN_KEYS_BEFORE_GAP_SPLIT
-        && common_prefix(last, next) + WIDE_GAP_PREFIX_BYTES <= common_prefix(first, last)
+pub(super) fn should_split_at_gap(count: usize, piece_prefix: usize, gap_prefix: usize) -> bool {
+    count >= MIN_KEYS_BEFORE_GAP_SPLIT && gap_prefix + WIDE_GAP_PREFIX_BYTES <= piece_prefix
 }
 
 /// The keys of `span`, each with its values of all runs. Pieces with no write before a position are left out.
@@ -203,6 +209,15 @@ pub(super) fn cursor<'a>(
 }
 
 impl WriteRun {
+    /// A lower bound of its keys from the start of `span` on; `None` if it has no piece in the span. It is exact in memory.
+    pub fn least_key_from(&self, span: &Span) -> Option<&[u8]> {
+        let piece = self.pieces.overlapping(span).first()?;
+        Some(match &piece.content {
+            PieceStorage::Memory(block) => block.key(block.count_below(&span.start)),
+            PieceStorage::Disk(_) => &piece.first,
+        })
+    }
+
     fn tier(&self) -> u32 {
         (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(TIER_FAN_OUT)
     }

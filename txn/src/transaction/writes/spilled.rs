@@ -8,14 +8,17 @@
 //! ```
 //! Undoing notes positions only, which takes no disk and cannot fail. The value of a key is the list of its [`Version`]s.
 //!
+//! Batches of scattered keys become runs only later, several together (`unsorted.rs`).
+//!
 //! A flush moves the runs in memory to disk (`runs.rs`), while the transaction goes on writing. From the first flush on, one
 //! filter of a fixed size has all keys, so that the check of a new unique key seldom reads the filters on disk.
 //!
 //! Invariant: merges and flushes work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
-use super::batch::WriteBatch;
+use super::batch::{WriteBatch, common_prefix};
 use super::overlay::{AFTER_ALL_WRITES, WriteRef};
 use super::runs::{self, BLOCK_BYTES, MergeTarget, WriteRun, WriteRuns, should_split_at_gap};
+use super::unsorted::UnsortedWrites;
 use crate::api::BaseVersion;
 use crate::transaction::writes::recording::buffered_keys;
 use bytes::Bytes;
@@ -30,6 +33,12 @@ use tokio::task::JoinHandle;
 
 /// Maximum number of vacant spans; every lookup checks them.
 const MAX_CACHED_EMPTY_SPANS: usize = 4;
+/// The first bytes of a key, which name its index.
+const INDEX_PREFIX_BYTES: usize = 9;
+/// Maximum memory of the writes that wait to be sorted, since the sort holds its thread.
+const MAX_UNSORTED_BATCH_BYTES: usize = 4 << 20;
+/// Maximum number of spans in which writes wait to be sorted; every lookup checks them.
+const MAX_UNSORTED_SPANS: usize = 8;
 /// Stored instead of a value's length, for a deletion.
 const TOMBSTONE_LENGTH_MARKER: u32 = u32::MAX;
 
@@ -38,11 +47,13 @@ const TOMBSTONE_LENGTH_MARKER: u32 = u32::MAX;
 pub(in crate::transaction) struct SpilledWrites {
     /// The runs since the last flush began.
     runs: WriteRuns,
+    /// The writes that have yet to join `runs`.
+    unsorted: Vec<UnsortedWrites>,
     disk: Option<Box<DiskSpillState>>,
     /// The undone positions, ascending and disjoint.
     undone: Vec<Range<u64>>,
     end: u64,
-    /// Spans without writes that follow the newest blocks. The next keys of an ascending load lie there.
+    /// Spans without writes that follow recent blocks, the newest first. The next keys of an ascending load lie there.
     vacant: Vec<Span>,
 }
 
@@ -75,16 +86,23 @@ pub(in crate::transaction) struct ResidentBytes {
 impl SpilledWrites {
     /// Whether it holds no writes.
     pub fn is_empty(&self) -> bool {
-        self.end == 0 || self.all_runs().next().is_none()
+        self.end == 0 || self.unsorted.is_empty() && self.all_runs().next().is_none()
     }
 
     fn all_runs(&self) -> impl Iterator<Item = &WriteRun> {
         self.runs.0.iter().chain(self.disk.as_ref().map_or(&[][..], |disk| &disk.runs.0))
     }
 
-    /// Whether it may have a write in `span`. Reads nothing.
+    /// All runs, and those of the unsorted writes that a read needs. These are sorted now.
+    fn runs_to_read(&self, is_needed: impl Fn(&UnsortedWrites) -> bool) -> impl Iterator<Item = &WriteRun> {
+        let needed = self.unsorted.iter().filter(move |writes| is_needed(writes));
+        self.all_runs().chain(needed.flat_map(|writes| &writes.runs().0))
+    }
+
+    /// Whether it may have a write in `span`. Reads nothing from disk.
     pub fn may_overlap(&self, span: &Span) -> bool {
-        self.all_runs().any(|run| !run.pieces.overlapping(span).is_empty())
+        self.unsorted.iter().any(|writes| writes.span.overlaps(span))
+            || self.all_runs().filter_map(|run| run.least_key_from(span)).any(|key| *key < *span.end)
     }
 
     /// The position after its last write.
@@ -97,8 +115,17 @@ impl SpilledWrites {
         self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
     }
 
+    fn unsorted_bytes(&self) -> usize {
+        self.unsorted.iter().map(UnsortedWrites::memory).sum()
+    }
+
+    /// The memory of the writes since the last flush began.
+    fn unflushed_bytes(&self) -> u64 {
+        self.runs.resident_bytes() + self.unsorted_bytes() as u64
+    }
+
     pub fn resident(&self) -> ResidentBytes {
-        let blocks = self.runs.resident_bytes();
+        let blocks = self.unflushed_bytes();
         let Some(disk) = &self.disk else { return ResidentBytes { blocks, ..ResidentBytes::default() } };
         let filter = disk.filter.bytes() as u64;
         ResidentBytes { blocks: blocks + disk.runs.resident_bytes(), filter, summaries: disk.runs.summary_bytes() }
@@ -106,7 +133,7 @@ impl SpilledWrites {
 
     /// First key and bytes of every piece, ascending.
     pub fn piece_sizes(&self) -> Vec<(&[u8], usize)> {
-        let pieces = self.all_runs().flat_map(|run| run.pieces.iter());
+        let pieces = self.runs_to_read(|_| true).flat_map(|run| run.pieces.iter());
         let mut sizes: Vec<_> = pieces.map(|piece| (piece.first_key(), piece.bytes)).collect();
         sizes.sort_unstable();
         sizes
@@ -114,42 +141,69 @@ impl SpilledWrites {
 
     /// Adds writes at the positions from [`SpilledWrites::end_position`] on; `base` gives each write's base by its index in the batch.
     pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> BaseVersion) {
-        let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
-        let order = batch.sorted_indexes();
-        let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
-        let (mut first, mut count): (&[u8], usize) = (&[], 0);
-        let mut ends = Vec::new();
-        while let Some(places) = keys.next() {
-            let key = batch.get(places[0]).0;
-            (first, count) = (if count == 0 { key } else { first }, count + 1);
-            versions.clear();
-            for &place in places {
-                Version { position: self.end + place as u64, base: base(place), value: batch.get(place).1 }
-                    .encode(&mut versions);
-            }
-            builder.push(key, &[&versions]);
-            let is_at_gap = keys.peek().is_none_or(|next| should_split_at_gap(first, key, count, batch.get(next[0]).0));
-            if is_at_gap && ends.len() < MAX_CACHED_EMPTY_SPANS {
-                ends.push(key);
-            }
-            if (builder.size() >= BLOCK_BYTES || is_at_gap)
-                && let Some(block) = builder.finish()
-            {
-                count = 0;
-                self.runs.add_block(block, self.end);
-            }
+        self.add_in_order(batch, &batch.sorted_indexes(), base);
+    }
+
+    /// Like [`SpilledWrites::add`], for writes with one base. If their keys are scattered, they wait for further batches.
+    pub fn add_batch(&mut self, batch: &WriteBatch, base: BaseVersion) {
+        self.sort_unsorted(UnsortedWrites::is_read);
+        if batch.keys().is_sorted() {
+            return self.add_in_order(batch, &Vec::from_iter(0..batch.count()), |_| base);
         }
+        let Some(span) =
+            Some(batch).filter(|it| it.memory() <= MAX_UNSORTED_BATCH_BYTES / 2).and_then(WriteBatch::span)
+        else {
+            return self.add(batch, |_| base);
+        };
+        let is_full = self.unsorted_bytes() + batch.memory() > MAX_UNSORTED_BATCH_BYTES;
+        let has_place =
+            self.unsorted.len() < MAX_UNSORTED_SPANS || self.unsorted.iter().any(|it| it.span.overlaps(&span));
+        if is_full || !has_place {
+            self.sort_unsorted(|_| true);
+        }
+        let position = self.take_positions(batch, &span);
+        match self.unsorted.iter_mut().find(|writes| writes.span.overlaps(&span)) {
+            Some(writes) => writes.append(batch, span, position, base),
+            None => self.unsorted.push(UnsortedWrites::new(batch, span, position, base)),
+        }
+    }
+
+    /// Adds writes to the runs. `order` has their indexes in key order.
+    fn add_in_order(&mut self, batch: &WriteBatch, order: &[usize], base: impl Fn(usize) -> BaseVersion) {
+        let (Some(first), Some(last)) = (order.first(), order.last()) else { return };
+        let span = Span::new(batch.get(*first).0, Span::point(batch.get(*last).0).end);
+        let oldest = self.take_positions(batch, &span);
+        let ends = sort_into_runs(batch, order, oldest, |place| (oldest + place as u64, base(place)), &mut self.runs);
+        let vacant =
+            Vec::from_iter(ends.into_iter().map(|key| self.empty_span_after(key)).filter(|it| it.start < it.end));
+        self.vacant.splice(..0, vacant);
+        self.vacant.truncate(MAX_CACHED_EMPTY_SPANS);
+    }
+
+    /// Notes new writes, whose keys lie in `span`. Returns the position of the first.
+    fn take_positions(&mut self, batch: &WriteBatch, span: &Span) -> u64 {
         if let Some(disk) = &mut self.disk {
             batch.keys().for_each(|key| disk.filter.insert(key));
         }
+        self.vacant.iter_mut().filter(|it| it.overlaps(span)).for_each(|it| it.end.clone_from(&span.start));
+        self.vacant.retain(|it| it.start < it.end);
+        let first = self.end;
         self.end += batch.count() as u64;
-        self.vacant = ends.into_iter().map(|key| self.empty_span_after(key)).filter(|it| it.start < it.end).collect();
+        first
     }
 
-    /// The span from after `key` to the next block; it is empty if a block covers its start.
+    /// Moves the unsorted writes that are due into the runs.
+    fn sort_unsorted(&mut self, is_due: impl Fn(&UnsortedWrites) -> bool) {
+        for writes in self.unsorted.extract_if(.., |writes| is_due(writes)) {
+            self.runs.add_runs(writes.runs());
+        }
+    }
+
+    /// The span from after `key` to the next write; it is empty if that may follow at once.
     fn empty_span_after(&self, key: &[u8]) -> Span {
         let rest = Span { start: Span::point(key).end, ..buffered_keys() };
-        let next = self.all_runs().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
+        let unsorted = self.unsorted.iter().filter(|it| it.span.overlaps(&rest)).map(|it| it.span.start.as_slice());
+        let next = self.all_runs().filter_map(|run| run.least_key_from(&rest)).chain(unsorted).min();
         Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
     }
 
@@ -178,6 +232,7 @@ impl SpilledWrites {
         filter_bytes: usize,
     ) -> crate::error::Result<()> {
         self.finish_flush().await?;
+        self.sort_unsorted(|_| true);
         let disk = match &mut self.disk {
             Some(disk) => disk,
             none => {
@@ -211,7 +266,7 @@ impl SpilledWrites {
     /// Whether it has outgrown memory, and has more than `bytes` for a flush that can begin at once.
     pub fn can_flush_ahead(&self, bytes: u64) -> bool {
         let is_idle = |disk: &DiskSpillState| disk.flush.as_ref().is_none_or(|flush| flush.task.is_finished());
-        self.disk.as_deref().is_some_and(is_idle) && self.runs.resident_bytes() > bytes
+        self.disk.as_deref().is_some_and(is_idle) && self.unflushed_bytes() > bytes
     }
 
     /// Undoes the writes from position `mark` on.
@@ -221,6 +276,9 @@ impl SpilledWrites {
             start = start.min(last.start);
         }
         self.undone.push(start..self.end);
+        self.sort_unsorted(UnsortedWrites::is_read);
+        self.unsorted.retain(|writes| writes.oldest() < start);
+        self.unsorted.iter_mut().for_each(|writes| writes.retain_before(start));
         self.runs.retain_before(start);
         if let Some(disk) = &mut self.disk {
             disk.flush = None;
@@ -253,9 +311,8 @@ impl SpilledWrites {
         if self.disk.as_ref().is_some_and(|disk| !disk.filter.may_have(hash)) {
             return Ok(lists);
         }
-        for piece in
-            self.all_runs().filter_map(|run| run.pieces.block_covering(key)).filter(|piece| piece.oldest < before)
-        {
+        let runs = self.runs_to_read(|writes| writes.oldest() < before && writes.span.contains(key));
+        for piece in runs.filter_map(|run| run.pieces.block_covering(key)).filter(|piece| piece.oldest < before) {
             lists.extend(piece.get(key, hash)?);
         }
         Ok(lists)
@@ -263,7 +320,8 @@ impl SpilledWrites {
 
     /// The writes in `span` before a position.
     pub fn cursor(&self, span: &Span, reverse: bool, before: u64) -> SpilledCursor<'_> {
-        SpilledCursor { spilled: self, keys: runs::cursor(self.all_runs(), span, reverse, before), before }
+        let runs = self.runs_to_read(|writes| writes.oldest() < before && writes.span.overlaps(span));
+        SpilledCursor { spilled: self, keys: runs::cursor(runs, span, reverse, before), before }
     }
 
     /// Combines the versions in `lists` that precede a position and are not undone: the newest one's value with the
@@ -293,6 +351,61 @@ impl SpilledWrites {
         let later = self.undone.partition_point(|range| range.start <= position);
         later.checked_sub(1).is_some_and(|at| self.undone[at].contains(&position))
     }
+}
+
+/// Adds the writes of `batch` to `runs`. `order` has their indexes in key order, `version_of` gives the position and the base of
+/// each, and `oldest` is the least position. Returns a few keys that a wide gap follows, first those that end an index.
+pub(super) fn sort_into_runs<'b>(
+    batch: &'b WriteBatch,
+    order: &[usize],
+    oldest: u64,
+    version_of: impl Fn(usize) -> (u64, BaseVersion),
+    runs: &mut WriteRuns,
+) -> Vec<&'b [u8]> {
+    let mut builder = BlockBuilder::with_capacity(0, batch.memory().min(2 * BLOCK_BYTES));
+    let mut earlier = Vec::new();
+    let mut ends = Vec::new();
+    let mut index_ends = 0;
+    // The number of leading bytes that all keys of the builder share.
+    let mut block_prefix = usize::MAX;
+    for (at, &place) in order.iter().enumerate() {
+        let (key, value) = batch.get(place);
+        let (position, base) = version_of(place);
+        let header = Version { position, base, value }.header();
+        let value = value.unwrap_or_default();
+        let next = order.get(at + 1).map(|next| batch.get(*next).0);
+        let gap_prefix = next.map_or(0, |next| common_prefix(key, next));
+        // The versions of one key form one list.
+        if gap_prefix == key.len() && next.is_some_and(|next| next.len() == key.len()) {
+            earlier.extend_from_slice(&header);
+            earlier.extend_from_slice(value);
+            continue;
+        }
+        if earlier.is_empty() {
+            builder.push(key, &[&header, value]);
+        } else {
+            builder.push(key, &[&earlier, &header, value]);
+            earlier.clear();
+        }
+        // A block ends when it is full, at a wide gap, or with one of the first indexes.
+        let is_at_gap = next.is_none() || should_split_at_gap(builder.count(), block_prefix, gap_prefix);
+        let ends_index =
+            gap_prefix < INDEX_PREFIX_BYTES && key.len() > INDEX_PREFIX_BYTES && index_ends < MAX_CACHED_EMPTY_SPANS;
+        if ends_index {
+            ends.insert(index_ends, key);
+            index_ends += 1;
+        } else if is_at_gap && ends.len() < MAX_CACHED_EMPTY_SPANS {
+            ends.push(key);
+        }
+        block_prefix = block_prefix.min(gap_prefix);
+        if (builder.size() >= BLOCK_BYTES || is_at_gap || ends_index)
+            && let Some(block) = builder.finish()
+        {
+            block_prefix = usize::MAX;
+            runs.add_block(block, oldest);
+        }
+    }
+    ends
 }
 
 /// A cursor over the keys that have a write that is not undone.
@@ -361,11 +474,15 @@ struct Version<'a> {
 }
 
 impl<'a> Version<'a> {
-    fn encode(self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.position.to_le_bytes());
-        out.extend_from_slice(&self.base.limit().to_le_bytes());
-        out.extend_from_slice(&self.value.map_or(TOMBSTONE_LENGTH_MARKER, |value| value.len() as u32).to_le_bytes());
-        out.extend_from_slice(self.value.unwrap_or_default());
+    /// The bytes before the value.
+    #[inline]
+    fn header(self) -> [u8; 20] {
+        let mut header = [0; 20];
+        header[..8].copy_from_slice(&self.position.to_le_bytes());
+        header[8..16].copy_from_slice(&self.base.limit().to_le_bytes());
+        header[16..]
+            .copy_from_slice(&self.value.map_or(TOMBSTONE_LENGTH_MARKER, |value| value.len() as u32).to_le_bytes());
+        header
     }
 
     /// Takes the first version off `bytes`.
@@ -410,6 +527,26 @@ mod tests {
                 assert_eq!(found, [n < start + 100; 2], "{start} {n}");
             }
         }
+    }
+
+    #[test]
+    fn the_batches_of_an_index_become_one_run_beside_ascending_rows() {
+        let row = |n: u32| [[1; 4], n.to_be_bytes()].concat();
+        let entry = |n: u32| [[2; 4], n.wrapping_mul(0x9e37_79b1).to_be_bytes()].concat();
+        let mut spilled = SpilledWrites::default();
+        for start in (0..4_000).step_by(100) {
+            assert_eq!(spilled.get(&row(start), AFTER_ALL_WRITES).unwrap(), None);
+            for key_of in [row, entry] {
+                let mut batch = WriteBatch::default();
+                (start..start + 100).for_each(|n| batch.push(&key_of(n), Some(b"value")));
+                spilled.add_batch(&batch, BaseVersion::Any);
+            }
+        }
+        spilled.undo(7_950);
+        assert_eq!(spilled.first_write(&entry(3_949), 0).unwrap(), Some(7_949));
+        assert_eq!(spilled.first_write(&entry(3_950), 0).unwrap(), None);
+        spilled.sort_unsorted(UnsortedWrites::is_read);
+        assert_eq!((spilled.unsorted.len(), spilled.all_runs().count()), (0, 1));
     }
 
     #[tokio::test(start_paused = true)]
