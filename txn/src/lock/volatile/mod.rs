@@ -11,11 +11,14 @@
 //! Invariant: no lock is granted while another attempt holds one that conflicts.
 //! Invariant: an attempt is in the queue of at most one key per ticket, and in no queue of a key it holds in that mode.
 
+mod key;
+
 use super::queue::{LockQueue, LockSpec, LockWaiter, QueuedLock};
 use super::{LiveGrants, WaitTicket};
 use crate::api::{HeldLocks, LockClass, LockMode, LockOptions, LockRetention};
 use crate::{Attempt, TxnAge};
 use bincode::{Decode, Encode};
+use key::LockKey;
 use quorate_storage::{RangeId, Span, invariant};
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
@@ -87,7 +90,7 @@ struct AttemptLocks {
 /// The volatile locks of a range.
 #[derive(Debug, Default)]
 pub struct LockTable {
-    keys: BTreeMap<Vec<u8>, LockQueue>,
+    keys: BTreeMap<LockKey, LockQueue>,
     /// An entry outlives its last key until the attempt is released, to show that its locks were released and not lost.
     attempts: BTreeMap<Attempt, AttemptLocks>,
     waiting: BTreeMap<WaitTicket, Vec<u8>>,
@@ -122,7 +125,7 @@ impl LockTable {
 
     fn grant_or_enqueue(&mut self, key: &[u8], wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
         let QueuedLock { owner, order, .. } = wanted;
-        let entry = self.keys.entry(key.to_vec()).or_insert_with(|| LockQueue::of(key));
+        let entry = self.keys.entry(LockKey::from(key.to_vec())).or_insert_with(|| LockQueue::of(key));
         if entry.renew(wanted) {
             // A lock of order 0 is never released on its own, so it must outlast the stronger one that covers it now.
             if order == 0 && !entry.holders.iter().any(|hold| hold.owner.attempt == owner.attempt && hold.order == 0) {
@@ -204,7 +207,7 @@ impl LockTable {
     /// The locks on the keys of `span`, with the transactions that hold them.
     pub fn within(&self, span: &Span) -> impl Iterator<Item = (&[u8], TxnAge, LockSpec)> {
         let locked = self.keys.range::<[u8], _>(super::bounds(span));
-        locked.flat_map(|(key, entry)| entry.holders.iter().map(|hold| (key.as_slice(), hold.owner.start, hold.lock)))
+        locked.flat_map(|(key, entry)| entry.holders.iter().map(|hold| (key.bytes(), hold.owner.start, hold.lock)))
     }
 
     /// Whether a transaction other than `own` has locked a key in `span`.
@@ -218,7 +221,7 @@ impl LockTable {
         let Some(key) = self.waiting.remove(&ticket) else {
             return wakes;
         };
-        if let Some(entry) = self.keys.get_mut(&key) {
+        if let Some(entry) = self.keys.get_mut(key.as_slice()) {
             entry.waiters.retain(|waiter| waiter.ticket != ticket);
         }
         self.grant_and_prune(&key, &mut wakes);
@@ -266,7 +269,7 @@ impl LockTable {
         let keys = std::mem::take(&mut known.keys);
         let mut kept = Vec::with_capacity(keys.len());
         for key in keys {
-            let Some(entry) = self.keys.get_mut(&key) else { continue };
+            let Some(entry) = self.keys.get_mut(key.as_slice()) else { continue };
             let before = entry.holders.len();
             // The release of rows may arrive after a later request for the same key.
             let latest = |hold: &QueuedLock| if super::is_table_key(&key) { hold.renewed } else { hold.order };
@@ -325,7 +328,7 @@ impl LockTable {
     pub fn pack_attempt(&self, attempt: Attempt, is_wanted: &dyn Fn(&[u8]) -> bool) -> Option<TransferredLocks> {
         let (known, mut holds) = (self.attempts.get(&attempt)?, Vec::new());
         for key in known.keys.iter().filter(|key| is_wanted(key)) {
-            let holders = self.keys.get(key).into_iter().flat_map(|entry| &entry.holders);
+            let holders = self.keys.get(key.as_slice()).into_iter().flat_map(|entry| &entry.holders);
             let own = holders.filter(|hold| hold.owner.attempt == attempt);
             holds.extend(own.map(|hold| (key.clone(), hold.lock.mode, hold.order)));
         }
@@ -334,7 +337,10 @@ impl LockTable {
 
     /// Whether all locks would take more than about `bytes` when they are packed. Looks no further than that.
     pub fn packed_size_exceeds(&self, bytes: usize) -> bool {
-        self.keys.keys().try_fold(bytes, |room, key| room.checked_sub(key.len() + PACKED_LOCK_OVERHEAD_BYTES)).is_none()
+        self.keys
+            .keys()
+            .try_fold(bytes, |room, key| room.checked_sub(key.bytes().len() + PACKED_LOCK_OVERHEAD_BYTES))
+            .is_none()
     }
 
     /// Installs the locks that an earlier leader had granted, each attempt's once. No lock has been requested from this table yet.
@@ -344,7 +350,7 @@ impl LockTable {
         for TransferredLocks { owner, grant, holds } in packed {
             let mut keys: Vec<Vec<u8>> = Vec::with_capacity(holds.len());
             for (key, mode, order) in holds {
-                let entry = self.keys.entry(key.clone()).or_insert_with(|| LockQueue::of(&key));
+                let entry = self.keys.entry(LockKey::from(key.clone())).or_insert_with(|| LockQueue::of(&key));
                 entry.holders.push(QueuedLock { owner, lock: LockSpec { mode, terms }, order, renewed: order });
                 if keys.last() != Some(&key) {
                     keys.push(key);
@@ -364,7 +370,9 @@ impl LockTable {
         }
         self.keys.retain(|_, entry| !entry.holders.is_empty());
         for (attempt, known) in &mut self.attempts {
-            known.keys.retain(|key| self.keys.get(key).is_some_and(|entry| entry.has_holder_or_waiter(*attempt)));
+            known
+                .keys
+                .retain(|key| self.keys.get(key.as_slice()).is_some_and(|entry| entry.has_holder_or_waiter(*attempt)));
         }
     }
 
@@ -380,7 +388,7 @@ impl LockTable {
     fn free(&mut self, attempt: Attempt, keys: Vec<Vec<u8>>) -> Vec<WakeReason> {
         let mut wakes = Vec::new();
         for key in keys {
-            let btree_map::Entry::Occupied(mut place) = self.keys.entry(key) else { continue };
+            let btree_map::Entry::Occupied(mut place) = self.keys.entry(LockKey::from(key)) else { continue };
             let entry = place.get_mut();
             entry.holders.retain(|hold| hold.owner.attempt != attempt);
             entry.waiters.retain(|waiter| {
@@ -400,13 +408,14 @@ impl LockTable {
 
     /// The attempt whose request waits under `ticket`.
     pub fn waiting_attempt(&self, ticket: WaitTicket) -> Option<Attempt> {
-        let entry = self.keys.get(self.waiting.get(&ticket)?)?;
+        let entry = self.keys.get(self.waiting.get(&ticket)?.as_slice())?;
         entry.waiters.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.wanted.owner.attempt)
     }
 
     /// The edges of the wait-for graph.
     pub fn wait_edges(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
-        let busy = self.waiting.values().collect::<BTreeSet<_>>().into_iter().filter_map(|key| self.keys.get(key));
+        let busy =
+            self.waiting.values().collect::<BTreeSet<_>>().into_iter().filter_map(|key| self.keys.get(key.as_slice()));
         busy.flat_map(LockQueue::wait_edges)
     }
 
@@ -416,7 +425,7 @@ impl LockTable {
             return 0;
         }
         let keys = self.attempts.get(&attempt).into_iter().flat_map(|known| &known.keys);
-        keys.filter_map(|key| self.keys.get(key)).map(|entry| entry.waiters.len()).sum()
+        keys.filter_map(|key| self.keys.get(key.as_slice())).map(|entry| entry.waiters.len()).sum()
     }
 
     /// All locks and waits, by key: holders first, then the queue in its order.
@@ -427,17 +436,17 @@ impl LockTable {
     /// The part of [`LockTable::list`] with the keys that a request waits for.
     pub fn list_contended(&self) -> impl Iterator<Item = (&[u8], LockMode, Attempt, bool)> {
         let keys: BTreeSet<_> = self.waiting.values().collect();
-        keys.into_iter().filter_map(|key| self.keys.get_key_value(key)).flat_map(Self::list_queue_entries)
+        keys.into_iter().filter_map(|key| self.keys.get_key_value(key.as_slice())).flat_map(Self::list_queue_entries)
     }
 
     fn list_queue_entries<'a>(
-        (key, entry): (&'a Vec<u8>, &'a LockQueue),
+        (key, entry): (&'a LockKey, &'a LockQueue),
     ) -> impl Iterator<Item = (&'a [u8], LockMode, Attempt, bool)> {
-        let holders = entry.holders.iter().map(move |hold| (key.as_slice(), hold.lock.mode, hold.owner.attempt, true));
+        let holders = entry.holders.iter().map(move |hold| (key.bytes(), hold.lock.mode, hold.owner.attempt, true));
         let queue = entry
             .waiters
             .iter()
-            .map(move |LockWaiter { wanted, .. }| (key.as_slice(), wanted.lock.mode, wanted.owner.attempt, false));
+            .map(move |LockWaiter { wanted, .. }| (key.bytes(), wanted.lock.mode, wanted.owner.attempt, false));
         holders.chain(queue)
     }
 
