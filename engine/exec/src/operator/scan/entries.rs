@@ -39,8 +39,8 @@ pub(super) async fn decode_and_filter_row(
     if hold_row_lock(scan, key, context)? { Ok(Some(layout.parse_lazy_documents(row)?)) } else { Ok(None) }
 }
 
-/// Like [`decode_and_filter_row`], of a row that passed the filter before it was locked. A volatile filter is not asked twice about
-/// the same row.
+/// Like [`decode_and_filter_row`], of a row that passed the filter before it was locked. The filter is not asked twice about the
+/// same row.
 async fn refilter_locked_row(
     scan: &Scan,
     layout: &ScanLayout,
@@ -49,10 +49,10 @@ async fn refilter_locked_row(
 ) -> Result<Option<Row>> {
     // Any other scan has recorded its first read, so S can have moved only if the row is unchanged.
     let may_differ = scan.skips_locked() && has_snapshot_advanced(context);
-    if may_differ || !scan.filter.as_ref().is_some_and(Expr::is_volatile) {
+    if may_differ || has_snapshot_advanced(context) && !scan.filter.as_ref().is_some_and(Expr::is_volatile) {
         return decode_and_filter_row(scan, layout, (key, value), context).await;
     }
-    hold_row_lock(scan, key, context)?.then(|| layout.decode_row(value)).transpose()
+    hold_row_lock(scan, key, context)?.then(|| layout.parse_lazy_documents(layout.decode_lazily(value)?)).transpose()
 }
 
 /// Holds a row for FOR UPDATE or another row lock. False if a later statement of the transaction has changed it, so
