@@ -116,7 +116,14 @@ impl Transaction {
     pub fn should_lock_before_write(&self) -> bool {
         let is_validated =
             self.options.isolation == Isolation::Serializable && self.options.first == FirstOperation::OnlyWrite;
-        self.writes.memory().locked_rows() < MAX_STATEMENT_ROW_LOCKS || !is_validated || self.is_retry()
+        let is_large = self.writes.memory().locked_rows() >= MAX_STATEMENT_ROW_LOCKS || self.locks.expects_many_changes;
+        !is_large || !is_validated || self.is_retry()
+    }
+
+    /// Declares that the statement is about to change so many further rows. If it would [stop locking](Self::should_lock_before_write)
+    /// among them, it stops now.
+    pub fn expect_row_changes(&mut self, rows: usize) {
+        self.locks.expects_many_changes |= self.writes.memory().locked_rows() + rows > MAX_STATEMENT_ROW_LOCKS;
     }
 
     /// Whether anything has been written.

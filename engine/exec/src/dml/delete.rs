@@ -15,6 +15,8 @@ pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Opt
     let mut source = SourceRows::new(context)?;
     let (mut count, mut out) = (0, Vec::new());
     while let Some(rows) = source.next(context, || false).await? {
+        // The next page is likely to be as long as this one.
+        context.txn.expect_row_changes(rows.len());
         let (mut changes, mut extras) = (Vec::with_capacity(rows.len()), Vec::new());
         for mut row in rows {
             if source.try_claim_row(context, &row, "deleted")? {

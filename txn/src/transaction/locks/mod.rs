@@ -46,6 +46,8 @@ pub(super) struct TxnLocks {
     excludes_others: bool,
     /// The greatest ID at which a former holder of the locks may have committed, as far as no version tells it.
     former_holder: TxnId,
+    /// See `Transaction::expect_row_changes`.
+    pub(super) expects_many_changes: bool,
     /// Set while locks may be postponed.
     postponed: Option<Box<PostponedLocks>>,
     /// Whether postponed locks were due, and could not be taken.
@@ -72,6 +74,7 @@ impl TxnLocks {
             timeout: None,
             excludes_others: false,
             former_holder: TxnId(0),
+            expects_many_changes: false,
             postponed: None,
             has_failed_postponed: false,
             is_routine_call: false,

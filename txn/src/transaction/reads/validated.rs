@@ -87,6 +87,13 @@ impl Transaction {
         }
     }
 
+    /// Like [`Transaction::require_no_newer_version`], for all keys in `span` that the transaction writes, from the next write on.
+    pub fn require_no_newer_versions(&mut self, span: Span) {
+        if self.tracks_reads() {
+            self.reads.read_set.add_overwritten([span], self.writes.mark() + 1);
+        }
+    }
+
     /// Shrinks the read set to its limits. This runs before a read rather than after: by then the keys of the previous
     /// read have been written, if they ever will be.
     pub(in crate::transaction) fn shrink_read_set(&mut self) {

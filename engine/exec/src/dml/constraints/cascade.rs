@@ -5,17 +5,19 @@
 //! length.
 //!
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
-//! The search finds only their keys. The rows are read with their locks, and changed part by part.
+//! The search finds only their keys. The rows are read with their locks, and changed part by part. A statement that has
+//! stopped locking reads them without locks, or not at all (`unread_children.rs`).
 
 use super::children::{comparable_parent_key, find_child_keys, refers_to};
 use super::foreign_key::key_at;
+use super::unread_children::UnreadChildDecoder;
 use super::violation;
 use crate::Row;
 use crate::authority::RoleSource;
 use crate::change::RowChange;
 use crate::dml::events::queue_event;
 use crate::dml::writer::TableWriter;
-use crate::dml::{partition, trigger};
+use crate::dml::{partition, record, trigger};
 use crate::eval::{Context, Env, as_owner};
 use crate::layout::{CarriedColumns, ColumnUsage, TableLayout};
 use crate::memory::LIST_ROW_OVERHEAD;
@@ -25,6 +27,7 @@ use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::table::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
 use quorate_planner::plan::{ForeignKeyAction, ForeignKeyLink, WriteRules, is_identical};
+use quorate_storage::Span;
 use quorate_txn::{LockMode, LockWait, UsedColumns};
 use quorate_types::error::Result;
 use quorate_types::row::TableKeyPrefix;
@@ -259,22 +262,35 @@ async fn write_children(
     for (family, cascade) in batch.iter().enumerate() {
         children.extend(cascade.children().iter().map(|child| (family, child)));
     }
+    context.txn.expect_row_changes(children.len());
+    let layout = Arc::new(TableLayout::new(link.child.clone()));
+    let mut writer = TableWriter::new(layout.clone(), rules).with_foreign_key_actions(actions);
+    let only_deletes = batch.iter().all(|cascade| cascade.key.event(link) == Events::DELETE);
+    if only_deletes && !rules.has_triggers() && rules.routing.is_none() && rules.policies.is_empty() {
+        if !context.txn.should_lock_before_write()
+            && let Some(decoder) = UnreadChildDecoder::of(link, &layout)
+        {
+            delete_unread_children(context, &mut writer, &decoder, batch, &children).await?;
+            return Ok(vec![false; batch.len()]);
+        }
+        // Neighbours are cheaper to read and to lock. Further cascades and subscribers would notice the order.
+        let is_parent = actions.iter().any(|it| it.link.parent.id == link.child.id);
+        if children.len() > CHILD_LOCK_BATCH_ROWS && !is_parent && !record::is_recorded(context, &layout) {
+            #[expect(clippy::disallowed_methods, reason = "a hot sort")]
+            children.sort_unstable_by_key(|&(_, child)| child.row_key.as_slice());
+        }
+    }
     let carried = carried_columns(link, rules, batch);
     let mut tables =
         ChildTables { whole: link, carried, parts: child_table_links(actions, link), layouts: BTreeMap::new() };
     let loaded = tables.columns_to_load();
-    let mut writer =
-        TableWriter::new(Arc::new(TableLayout::new(link.child.clone())), rules).with_foreign_key_actions(actions);
     let (mut changes, mut families, mut memory) = (Vec::new(), Vec::new(), context.new_memory_charge("a cascade"));
     let (mut kept, mut rest) = (vec![false; batch.len()], children.as_slice());
     while let Some(mode) = rest.first().map(|(family, _)| modes[*family]) {
         let alike = rest.iter().take(CHILD_LOCK_BATCH_ROWS).take_while(|(family, _)| modes[*family] == mode);
         let keys = Vec::from_iter(alike.map(|(_, child)| child.row_key.clone()));
-        let values = context
-            .txn
-            .with_large_values_of(&loaded)
-            .get_many_partial(&keys, Some((mode, LockWait::Wait)), &None)
-            .await?;
+        let lock = context.txn.should_lock_before_write().then_some((mode, LockWait::Wait));
+        let values = context.txn.with_large_values_of(&loaded).get_many_partial(&keys, lock, &None).await?;
         let read;
         (read, rest) = rest.split_at(values.len());
         for (&(family, child), value) in read.iter().zip(values) {
@@ -294,6 +310,28 @@ async fn write_children(
         }
     }
     Ok(kept)
+}
+
+/// Deletes children, each given with the position of its cascade in `batch`, by their keys alone.
+async fn delete_unread_children(
+    context: &mut Context<'_>,
+    writer: &mut TableWriter<'_>,
+    decoder: &UnreadChildDecoder<'_>,
+    batch: &[Cascade],
+    children: &[(usize, &ChildRow)],
+) -> Result<()> {
+    let keys = || children.iter().map(|(_, child)| child.row_key.as_slice());
+    let (Some(least), Some(greatest)) = (keys().min(), keys().max()) else { return Ok(()) };
+    // A change of any column of a child is a conflict, as if the child had been read.
+    context.txn.require_no_newer_versions(Span::new(least, Span::point(greatest).end));
+    for part in children.chunks(CHILD_LOCK_BATCH_ROWS) {
+        interrupt::spend_and_yield(8 * part.len()).await?;
+        let rows =
+            part.iter().map(|(family, child)| decoder.decode(context.env, &child.row_key, &batch[*family].key.old));
+        let mut changes = rows.map(|row| row.map(RowChange::Delete)).collect::<Result<Vec<_>>>()?;
+        writer.apply(context, &mut changes).await?;
+    }
+    Ok(())
 }
 
 /// The columns of the children that these cascades only carry.

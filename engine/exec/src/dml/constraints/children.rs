@@ -96,7 +96,7 @@ pub(super) fn search_layout(link: &ForeignKeyLink) -> TableLayout {
 }
 
 /// Whether only strings with the same bytes are equal in the parent's key.
-fn has_bytewise_equality(link: &ForeignKeyLink) -> bool {
+pub(super) fn has_bytewise_equality(link: &ForeignKeyLink) -> bool {
     link.types().all(|(_, parent)| parent.inexact_collation().is_none())
 }
 

@@ -16,4 +16,5 @@ pub(super) mod exclusion;
 pub(super) mod foreign_key;
 pub(super) mod presence;
 pub(super) mod unique;
+mod unread_children;
 pub(super) mod violation;
