@@ -1,6 +1,7 @@
 //! Builds indexes and rewrites tables from the existing rows, and checks the constraints of the new indexes. `bulk` writes them.
 
 use super::bulk::BulkWriter;
+use super::index_rows::IndexRowScan;
 use crate::Row;
 use crate::authority::RoleSource;
 use crate::ddl::writer::CatalogWriter;
@@ -19,7 +20,7 @@ use quorate_planner::plan::BoundIndex;
 use quorate_storage::{Feature, Span};
 use quorate_txn::{Client, Isolation, Scan, Transaction, WriteBatch};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::interrupt;
+use quorate_types::{Value, interrupt};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -79,16 +80,33 @@ impl<'t> TablePager<'t> {
 pub async fn build_index(writer: &mut CatalogWriter<'_, '_>, table: &Table, index: &Index) -> Result<()> {
     let layout = TableLayout::of_index(table, index);
     let bound = bind_indexes(&writer.view, &layout.table)?;
-    let (mut rows, mut bulk) = (TablePager::new(writer, &layout), BulkWriter::new(&layout));
+    let span = Span::prefix(&layout.primary.prefix);
+    writer.context.txn.require_valid_at_commit(span.clone(), &None);
+    let mut scan = IndexRowScan::new(writer.context.client, writer.context.env, &layout, span, None);
+    let mut bulk = BulkWriter::new(&layout);
     let tracker = writer.context.env.facts.state.activity.track_progress(ProgressCommand::CreateIndex, table.id.0);
     tracker.update(|progress| progress.index = index.oid());
-    while let Some(mut page) = rows.next(writer).await? {
+    while let Some(mut page) = next_page(&mut scan, writer.context.txn).await? {
+        writer.context.env.facts.job.read(page.len());
         writer.context.env.facts.job.add_rows_written(page.len());
         append_index_values(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
         bulk.write(writer, Some(0), &page).await?;
         tracker.update(|progress| progress.rows += page.len() as u64);
     }
     bulk.finish(writer.context.client).await
+}
+
+/// The next rows of a scan, of about [`PAGE_BYTES`]; `None` at its end.
+async fn next_page(scan: &mut IndexRowScan<'_>, txn: &mut Transaction) -> Result<Option<Vec<Row>>> {
+    let mut page = Vec::new();
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    while bytes < PAGE_BYTES && scan.next(txn, &mut rows).await? {
+        interrupt::spend_and_yield(8 * rows.len()).await?;
+        bytes += rows.iter().flatten().map(Value::size).sum::<usize>();
+        page.append(&mut rows);
+    }
+    Ok((!page.is_empty()).then_some(page))
 }
 
 /// Appends to rows the values that the indexes of `layout` compute, as the owner that `catalog` gives the table.

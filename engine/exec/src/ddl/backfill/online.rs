@@ -20,6 +20,7 @@
 
 use super::build::{KEYS_PER_REQUEST, append_index_values, duplicate_key_error};
 use super::bulk::{IndexEntryBatch, chunk_bytes};
+use super::index_rows::IndexRowScan;
 use super::separate_txn::{MovedComments, change_table, change_with_comments};
 use crate::Row;
 use crate::catalog::{ROW_EXCLUSIVE_LEVEL, store};
@@ -37,12 +38,12 @@ use quorate_planner::plan::changes::ddl::NewIndex;
 use quorate_storage::Span;
 use quorate_txn::jobs::Job;
 use quorate_txn::{
-    Client, Error as TxnError, Isolation, LockMode, LockWait, Page, RetryReason, Scan, Transaction, TxnId, TxnOptions,
+    Client, Error as TxnError, Isolation, LockMode, LockWait, RetryReason, Scan, Transaction, TxnId, TxnOptions,
     UsedColumns, WriteBatch,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::MAX_NAME_BYTES;
-use quorate_types::interrupt;
+use quorate_types::{Value, interrupt};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
@@ -54,8 +55,6 @@ const MAX_BATCH_ROWS: u64 = 160 << 10;
 const SMALL_BATCH_ROWS: u64 = 4_000;
 /// Maximum bytes of rows that wait for the check of their unique keys.
 const MAX_PENDING_UNIQUE_CHECK_BYTES: usize = 4 << 20;
-/// The number of rows whose index values are computed at a time. A batch may end before the last of them.
-const ROWS_PER_COMPUTE_STEP: usize = 64;
 
 /// Builds an index. `table` is the descriptor that the statement was planned with.
 ///
@@ -349,46 +348,42 @@ impl IndexBackfiller<'_> {
         let mut txn = client.begin(options).await?;
         let catalog = env.facts.catalog.clone();
         let mut entries = IndexEntryBatch::new(client, self.layout, Some(0));
-        let (mut rest, mut room) = (Some(span.clone()), chunk_bytes(client));
-        let (mut keys, mut rows) = (Vec::new(), Vec::new());
+        let limit = (size <= SMALL_BATCH_ROWS).then_some(size);
+        let mut scan = IndexRowScan::new(client, env, self.layout, span.clone(), limit);
+        let (mut cut, mut room) = (None, chunk_bytes(client));
+        let (mut keys, mut rows, mut read) = (Vec::new(), Vec::new(), Vec::new());
         let (mut count, mut unchecked, mut held) = (0, 0, 0);
-        'pages: while let Some(next) = rest.take_if(|_| count < size) {
-            let limit = (size <= SMALL_BATCH_ROWS).then_some(size - count);
-            let scan = Scan { limit, looks_only: true, ..Scan::all(next) };
-            let Page { mut pairs, resume } = txn.with_large_values_of(&self.layout.loaded).scan(scan).await?;
-            rest = resume;
-            if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
+        'rows: while scan.next(&mut txn, &mut read).await? {
+            if let ([row], 1) = (read.as_mut_slice(), size) {
                 // The lock keeps the row unchanged. It is the transaction's first read, so it sees the newest state.
-                match txn.get(key, Some((LockMode::Update, LockWait::Wait))).await? {
-                    Some(newest) => *value = newest,
+                match txn.get(&self.layout.primary.row_key(row), Some((LockMode::Update, LockWait::Wait))).await? {
+                    Some(newest) => *row = self.layout.decode(&newest)?,
                     None => break,
                 }
             }
-            for pairs in pairs.chunks(ROWS_PER_COMPUTE_STEP) {
-                let mut decoded =
-                    pairs.iter().map(|(_, value)| self.layout.decode(value)).collect::<Result<Vec<Row>>>()?;
-                append_index_values(env, &catalog, self.layout, &self.bound, &mut decoded).await?;
-                for ((key, value), row) in pairs.iter().zip(decoded) {
-                    if entries.batch.memory() >= room {
-                        rest = Some(Span::new(key.to_vec(), span.end.clone()));
-                        break 'pages;
-                    }
-                    count += 1;
-                    keys.extend((count <= SMALL_BATCH_ROWS).then(|| Span::point(key)));
-                    entries.add(&row).await?;
-                    held += u64::from(self.index.has_entry_for(&row));
-                    if self.index.unique && self.index.has_entry_for(&row) {
-                        unchecked += value.len() + size_of_val(row.as_slice());
-                        rows.push(row);
-                    }
-                    if entries.is_full() || unchecked >= MAX_PENDING_UNIQUE_CHECK_BYTES {
-                        room = room.saturating_sub(entries.batch.memory());
-                        unchecked = 0;
-                        self.write(&mut txn, std::mem::take(&mut rows), std::mem::take(&mut entries.batch)).await?;
-                    }
+            append_index_values(env, &catalog, self.layout, &self.bound, &mut read).await?;
+            for row in &mut read {
+                if count == size || entries.batch.memory() >= room {
+                    cut = Some(Span::new(self.layout.primary.row_key(row), span.end.clone()));
+                    break 'rows;
+                }
+                count += 1;
+                keys.extend((count <= SMALL_BATCH_ROWS).then(|| Span::point(&self.layout.primary.row_key(row))));
+                entries.add(row).await?;
+                held += u64::from(self.index.has_entry_for(row));
+                if self.index.unique && self.index.has_entry_for(row) {
+                    unchecked += row.iter().map(Value::size).sum::<usize>();
+                    rows.push(std::mem::take(row));
+                }
+                if entries.is_full() || unchecked >= MAX_PENDING_UNIQUE_CHECK_BYTES {
+                    room = room.saturating_sub(entries.batch.memory());
+                    unchecked = 0;
+                    self.write(&mut txn, std::mem::take(&mut rows), std::mem::take(&mut entries.batch)).await?;
                 }
             }
         }
+        let unread = scan.into_rest();
+        let rest = cut.or(unread);
         self.job.read(count as usize);
         self.write(&mut txn, rows, entries.batch).await?;
         let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
