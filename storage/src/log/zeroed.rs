@@ -4,11 +4,15 @@
 //! contents of these blocks; and all syncs on that file system queue for its journal. So zeros are written ahead of the
 //! entries, as in PostgreSQL (`wal_init_zero`), two mebibytes at a time. A recycled file was written before and needs
 //! none. Nor do large batches: writing their bytes twice costs more than the journal.
+//!
+//! A start would wait for its first two mebibytes, and many programs write far less. So a file that is opened again gets its
+//! zeros in steps that double.
 
 use super::file::{FileCursor, LogFile};
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 use std::fs::File;
 use std::io::{Result, Seek, SeekFrom, Write};
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -36,11 +40,34 @@ pub(super) struct ZeroedWriter {
     cursor: FileCursor,
     /// Moving average of the bytes of a write.
     mean: usize,
+    /// The space that raft-engine has allocated, and that has no zeros yet.
+    unzeroed: Range<u64>,
+    /// The bytes of zeros that the next step writes at most.
+    step: u64,
+}
+
+impl ZeroedWriter {
+    /// Writes zeros behind `end`, if a write up to there passes the last of them.
+    fn zero_behind(&mut self, end: u64) -> Result<()> {
+        if self.unzeroed.is_empty() || end <= self.unzeroed.start {
+            return Ok(());
+        }
+        self.unzeroed.start = end.saturating_add(self.step).min(self.unzeroed.end);
+        self.step = self.step.saturating_mul(2);
+        let mut cursor = FileCursor::new(self.cursor.file.clone());
+        cursor.seek(SeekFrom::Start(end))?;
+        let size = self.unzeroed.start.saturating_sub(end) as usize;
+        (0..size).step_by(ZEROS.len()).try_for_each(|done| cursor.write_all(&ZEROS[..ZEROS.len().min(size - done)]))
+    }
 }
 
 impl Write for ZeroedWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         self.mean = (self.mean * (RECENT_BATCH_COUNT - 1) + bytes.len()) / RECENT_BATCH_COUNT;
+        let end = self.cursor.stream_position()? + bytes.len() as u64;
+        if let Err(error) = self.zero_behind(end) {
+            tracing::warn!(%error, "the log file grows without zeros ahead");
+        }
         self.cursor.write(bytes)
     }
 
@@ -57,6 +84,7 @@ impl Seek for ZeroedWriter {
 
 impl WriteExt for ZeroedWriter {
     fn truncate(&mut self, offset: usize) -> Result<()> {
+        self.unzeroed = 0..0;
         self.cursor.file.truncate(offset)?;
         self.cursor.seek(SeekFrom::Start(offset as u64)).map(drop)
     }
@@ -69,12 +97,8 @@ impl WriteExt for ZeroedWriter {
         if self.mean >= LARGE_BATCH_BYTES {
             return self.cursor.file.reserve(offset, size);
         }
-        let position = self.cursor.stream_position()?;
-        self.cursor.seek(SeekFrom::Start(offset as u64))?;
-        let mut pieces = (0..size).step_by(ZEROS.len()).map(|done| &ZEROS[..ZEROS.len().min(size - done)]);
-        let written = pieces.try_for_each(|piece| self.cursor.write_all(piece));
-        self.cursor.seek(SeekFrom::Start(position))?;
-        written
+        self.unzeroed = offset as u64..(offset + size) as u64;
+        Ok(())
     }
 }
 
@@ -106,6 +130,30 @@ impl FileSystem for ZeroedFileSystem {
     }
 
     fn new_writer(&self, handle: Arc<LogFile>) -> Result<ZeroedWriter> {
-        Ok(ZeroedWriter { cursor: FileCursor::new(handle), mean: 0 })
+        let step = if handle.file_size()? == 0 { u64::MAX } else { ZEROS.len() as u64 };
+        Ok(ZeroedWriter { cursor: FileCursor::new(handle), mean: 0, unzeroed: 0..0, step })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::log::{DiskLog, LogBatch, LogSettings, LogStore, StoreMetadataKind, torn};
+
+    #[test]
+    fn zeros_stay_ahead_of_the_batches_in_growing_steps() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = DiskLog::open(dir.path(), &LogSettings::default()).unwrap();
+        let file = torn::file_of(dir.path(), 1, torn::APPEND_QUEUE_EXTENSION);
+        let mut lengths = Vec::new();
+        for turn in 1..=80 {
+            let notes = vec![(StoreMetadataKind::Peers, vec![turn; 30 << 10])];
+            log.append(LogBatch { notes, ..LogBatch::default() }, true).unwrap();
+            lengths.push(file.metadata().unwrap().len() >> 10);
+        }
+        lengths.dedup();
+        assert_eq!(lengths, [94, 248, 526, 1052, 2048, 4096]);
+        drop(log);
+        let log = DiskLog::open(dir.path(), &LogSettings::default()).unwrap();
+        assert_eq!(log.note(StoreMetadataKind::Peers).unwrap(), Some(vec![80; 30 << 10]));
     }
 }
