@@ -279,6 +279,13 @@ impl<'a> MergeCursor<'a> {
         }
     }
 
+    /// Moves to the next entry, even if it is a deletion or lies in a dead span.
+    pub(super) fn next_entry(&mut self) -> Result<Option<&MergeInputEntry>, Error> {
+        let moved = if std::mem::replace(&mut self.is_taken, true) { self.advance_first() } else { self.start() };
+        moved.inspect_err(|_| self.close())?;
+        Ok(self.lanes.first().map(|first| &first.entry))
+    }
+
     /// Moves the first lane to its sorted position among the others.
     fn sift_down_first(&mut self) -> Result<(), Error> {
         let mut at = 0;

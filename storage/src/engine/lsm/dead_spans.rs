@@ -4,7 +4,7 @@
 //! an ingest brings new values into the tables, and each raises the manifest's batch. So a stale file is recognized, even if a
 //! release that ignores it has run in between. The spans of later batches return when the Raft log is replayed.
 
-use super::cursor::MergeCursor;
+use super::cursor::{MergeCursor, MergeInputEntry};
 use super::files::{encode_side_file, read_side_file};
 use super::memtable::{Memtable, MemtableKey};
 use super::scan::{self, VersionedWrite};
@@ -54,13 +54,19 @@ impl DeadSpanHost for LsmEngine {
         &self.dead_spans
     }
 
-    /// Needs no view, since no batch is written while an editor reads.
+    /// The parts need no common view, since no batch is written while an editor reads.
     fn entries(&self, span: &Span, reverse: bool) -> RawEntries<'_> {
         let (layers, mut rest) = (self.layers(), span.clone());
         // Opening a scan lists all tables of its span, which here may be most of the engine.
-        let parts = std::iter::from_fn(move || {
+        let parts = std::iter::from_fn(move || -> Option<Box<dyn Iterator<Item = _>>> {
             let part = layers.tables.take_next_subspan(Keyspace::Data, &mut rest, reverse)?;
-            Some(scan::entries(&layers, u64::MAX, Keyspace::Data, &part, reverse))
+            if reverse {
+                return Some(Box::new(scan::entries(&layers, u64::MAX, Keyspace::Data, &part, true)));
+            }
+            // New tombstones mostly lie over their rows, which this cursor passes without a copy.
+            let mut cursor = self.merge_cursor(&part, 0);
+            let next = move || cursor.next_entry().map(|entry| entry.map(MergeInputEntry::to_owned_write)).transpose();
+            Some(Box::new(std::iter::from_fn(next)))
         });
         Box::new(parts.flatten().map(|entry| entry.map(|(key, written)| (key, written.value))))
     }
