@@ -153,6 +153,15 @@ impl WriteJournal {
         }
     }
 
+    /// Forgets all writes, and keeps the buffers for the next ones.
+    pub fn clear(&mut self) {
+        self.writes.truncate(0);
+        self.links.clear();
+        self.slots.clear();
+        self.by_key.clear();
+        *self.order.get_mut() = None;
+    }
+
     /// The newest writes of the keys in `span` among the first `count`, ascending.
     pub fn range(&self, span: &Span, count: u64) -> JournalIter<'_> {
         let order = (count > 0 && !self.is_empty()).then(|| self.sorted_slots());

@@ -380,7 +380,13 @@ impl Transaction {
         if self.writes.memory.buffered > 0 {
             self.reads.set_aside_journal(&self.writes.overlay);
         }
-        self.writes.overlay.sort_journal_into_blocks();
+        // Empty buffers are not counted, so they stay only if they have the usual size and the account has room to spare.
+        let TxnMemoryUsage { buffered, memory: pool, .. } = &self.writes.memory;
+        if (MAX_UNSORTED_BYTES..2 * MAX_UNSORTED_BYTES).contains(buffered) && pool.used() < pool.capacity() / 2 {
+            self.writes.overlay.sort_journal_keeping_buffers();
+        } else {
+            self.writes.overlay.sort_journal_into_blocks();
+        }
         self.writes.update_sorted_usage();
         if let Some(scratch) = self.client.scratch().cloned() {
             self.writes.await_flush_if_full().await?;

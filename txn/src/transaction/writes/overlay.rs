@@ -161,8 +161,14 @@ impl WriteOverlay {
 
     /// Moves all writes of the journal into sorted blocks.
     pub fn sort_journal_into_blocks(&mut self) {
-        let journal = std::mem::take(&mut self.journal);
-        self.spilled.add(journal.writes(), |place| journal.base(place));
+        self.sort_journal_keeping_buffers();
+        self.journal = WriteJournal::default();
+    }
+
+    /// Like [`WriteOverlay::sort_journal_into_blocks`], for a journal that is likely to grow as large again.
+    pub fn sort_journal_keeping_buffers(&mut self) {
+        self.spilled.add(self.journal.writes(), |place| self.journal.base(place));
+        self.journal.clear();
     }
 
     /// Buffers many writes.
@@ -362,7 +368,7 @@ mod tests {
                     model = then;
                 }
                 Step::Spill(to_disk) => {
-                    overlay.sort_journal_into_blocks();
+                    overlay.sort_journal_keeping_buffers();
                     overlay.spilled.merge(&runtime).await.unwrap();
                     overlay.spilled.finish_flush().await.unwrap();
                     if to_disk {
