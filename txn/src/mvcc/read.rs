@@ -14,7 +14,9 @@ use quorate_storage::mutation::planted;
 use quorate_storage::{Engine, Error, Keyspace, Span, keys};
 use std::cell::Cell;
 use std::cmp::Ordering;
+use std::collections::VecDeque;
 use std::iter::Peekable;
+use std::ops::Range;
 
 /// The cost of visiting a key besides its own bytes, counted in bytes.
 const KEY_VISIT_COST_BYTES: usize = 256;
@@ -55,11 +57,24 @@ enum KeySource<'a> {
     /// From a cursor, for many keys that ascend.
     Ascending(Box<SortedLookup<'a>>),
     /// From the values that were read ahead, for many keys in another order.
-    ReadAhead(std::vec::IntoIter<ReadAheadKey<'a>>),
+    ReadAhead(Box<ReadAhead>),
 }
 
-/// A key and its value in Data. The outer `None` says that it was not read ahead; the inner one, that it is absent.
-type ReadAheadKey<'a> = (&'a [u8], Option<Option<Bytes>>);
+/// The keys of a request in its order, with their values in Data.
+#[derive(Default)]
+struct ReadAhead {
+    /// The bytes of all keys. A caller that asks for another key than the next must not get that one's value.
+    keys: Vec<u8>,
+    /// The place of each key in `keys`, and its value.
+    values: VecDeque<(Range<usize>, DataValue)>,
+}
+
+/// The value of a key in Data, as far as it is known.
+enum DataValue {
+    Unread,
+    /// `None` if the key is absent.
+    Read(Option<Bytes>),
+}
 
 /// The newest version of a key.
 #[derive(Clone, Debug)]
@@ -133,7 +148,7 @@ impl<'a> MvccReader<'a> {
     }
 
     /// A reader of `keys` at `at`. It must not be kept over a wait: its cursor would miss the write that was waited for.
-    pub fn key_reader<'k: 'a>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
+    pub fn key_reader<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
         let is_many = keys.clone().nth(SortedLookup::POINT_LOOKUPS_BEFORE_SCAN).is_some();
         let source = if !is_many {
             KeySource::Single
@@ -142,7 +157,7 @@ impl<'a> MvccReader<'a> {
         {
             KeySource::Ascending(Box::new(self.sorted_lookup(first, last, at)))
         } else {
-            KeySource::ReadAhead(self.read_ahead(keys, at).into_iter())
+            KeySource::ReadAhead(Box::new(self.read_ahead(keys, at)))
         };
         KeyReader { versions: self, at, source }
     }
@@ -158,36 +173,36 @@ impl<'a> MvccReader<'a> {
     }
 
     /// The values in Data of `keys`, in their order, as far as they are cached or [`MAX_READ_AHEAD_BYTES`] allows.
-    fn read_ahead<'k>(&self, keys: impl Iterator<Item = &'k [u8]>, at: TxnId) -> Vec<ReadAheadKey<'k>> {
+    fn read_ahead<'k>(&self, keys: impl Iterator<Item = &'k [u8]>, at: TxnId) -> ReadAhead {
         // A cached key costs less than its sorting would.
-        let mut all = Vec::with_capacity(keys.size_hint().1.unwrap_or_default());
+        let mut ahead = ReadAhead::default();
+        ahead.values.reserve(keys.size_hint().1.unwrap_or_default());
         let mut missing = Vec::new();
-        for key in keys {
+        for (place, key) in keys.enumerate() {
             let cached = self.engine.cached(key);
             if cached.is_none() && !self.may_have_intent(key) {
-                missing.push((0, key, all.len()));
+                missing.push((0, key, place));
             }
-            all.push((key, cached));
+            let start = ahead.keys.len();
+            ahead.keys.extend_from_slice(key);
+            ahead.values.push_back((start..ahead.keys.len(), cached.map_or(DataValue::Unread, DataValue::Read)));
         }
 
         // The cursor reads the others.
         sort_keys(&mut missing);
-        let Some(((_, first, _), (_, last, _))) = missing.first().zip(missing.last()) else { return all };
+        let Some(((_, first, _), (_, last, _))) = missing.first().zip(missing.last()) else { return ahead };
         let mut lookup = self.sorted_lookup(first, last, at);
         let mut bytes = 0;
-        for same in missing.chunk_by(|(head, key, _), (next_head, next, _)| head == next_head && key == next) {
+        for (_, key, place) in missing {
             // A key that fails does so again in its turn, if the reply has room for it.
-            let Ok(stored) = lookup.get(same[0].1) else { break };
+            let Ok(stored) = lookup.get(key) else { break };
             bytes += stored.as_ref().map_or(0, Bytes::len);
-            for (.., place) in &same[1..] {
-                all[*place].1 = Some(stored.clone());
-            }
-            all[same[0].2].1 = Some(stored);
+            ahead.values[place].1 = DataValue::Read(stored);
             if bytes >= MAX_READ_AHEAD_BYTES {
                 break;
             }
         }
-        all
+        ahead
     }
 
     /// The pairs of `span` as of `at`, ascending or descending.
@@ -409,16 +424,16 @@ impl KeyReader<'_> {
     pub fn version(&mut self, key: &[u8]) -> Result<Option<Version>, Error> {
         let versions = self.versions;
         let stored = match &mut self.source {
-            KeySource::Ascending(lookup) if !versions.may_have_intent(key) => Some(lookup.get(key)?),
-            KeySource::ReadAhead(keys) => {
-                let next = keys.next().filter(|(own, _)| *own == key && !versions.may_have_intent(key));
-                next.and_then(|(_, stored)| stored)
-            }
-            KeySource::Ascending(_) | KeySource::Single => None,
+            KeySource::Ascending(lookup) if !versions.may_have_intent(key) => DataValue::Read(lookup.get(key)?),
+            KeySource::ReadAhead(ahead) => match ahead.values.pop_front() {
+                Some((own, stored)) if ahead.keys[own.clone()] == *key && !versions.may_have_intent(key) => stored,
+                _ => DataValue::Unread,
+            },
+            KeySource::Ascending(_) | KeySource::Single => DataValue::Unread,
         };
         let top = match stored {
-            Some(stored) => versions.pick_newest(key, None, stored)?,
-            None => versions.newest_with_intent(key)?,
+            DataValue::Read(stored) => versions.pick_newest(key, None, stored)?,
+            DataValue::Unread => versions.newest_with_intent(key)?,
         };
         top.map_or(Ok(None), |top| versions.as_of(key, top, self.at))
     }
