@@ -47,16 +47,20 @@ pub(super) struct ZeroedWriter {
 }
 
 impl ZeroedWriter {
-    /// Writes zeros behind `end`, if a write up to there passes the last of them.
+    /// Writes zeros behind `end`, if a write up to there has passed the last of them.
     fn zero_behind(&mut self, end: u64) -> Result<()> {
         if self.unzeroed.is_empty() || end <= self.unzeroed.start {
             return Ok(());
         }
         self.unzeroed.start = end.saturating_add(self.step).min(self.unzeroed.end);
         self.step = self.step.saturating_mul(2);
+        let size = self.unzeroed.start.saturating_sub(end) as usize;
+        // The disk may have filled up since the space was allocated.
+        if self.cursor.file.has_less_room_than(size as u64 * FREE_SPACE_DIVISOR) {
+            return Ok(());
+        }
         let mut cursor = FileCursor::new(self.cursor.file.clone());
         cursor.seek(SeekFrom::Start(end))?;
-        let size = self.unzeroed.start.saturating_sub(end) as usize;
         (0..size).step_by(ZEROS.len()).try_for_each(|done| cursor.write_all(&ZEROS[..ZEROS.len().min(size - done)]))
     }
 }
@@ -64,11 +68,13 @@ impl ZeroedWriter {
 impl Write for ZeroedWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         self.mean = (self.mean * (RECENT_BATCH_COUNT - 1) + bytes.len()) / RECENT_BATCH_COUNT;
-        let end = self.cursor.stream_position()? + bytes.len() as u64;
+        // The bytes go first, so that the zeros cannot take the last room from them.
+        let written = self.cursor.write(bytes)?;
+        let end = self.cursor.stream_position()?;
         if let Err(error) = self.zero_behind(end) {
             tracing::warn!(%error, "the log file grows without zeros ahead");
         }
-        self.cursor.write(bytes)
+        Ok(written)
     }
 
     fn flush(&mut self) -> Result<()> {
