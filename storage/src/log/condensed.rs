@@ -17,7 +17,8 @@
 //! Invariant: the log has the same entries and values before and after each step, apart from truncations that were waiting.
 
 use super::torn::{
-    self, APPEND_QUEUE_EXTENSION, BATCH_HEADER_BYTES, CHECKSUM_BYTES, REWRITE_PROGRESS_FILE, REWRITE_QUEUE_EXTENSION,
+    self, APPEND_QUEUE_EXTENSION, BATCH_HEADER_BYTES, CHECKSUM_BYTES, RESERVED_FILE_EXTENSION, REWRITE_PROGRESS_FILE,
+    REWRITE_QUEUE_EXTENSION,
 };
 use crate::Error;
 use crate::directory::{TEMP_FILE_EXTENSION, replace_file, sync_dir};
@@ -63,6 +64,7 @@ pub(super) fn replace_append_queue(dir: &Path, newest: u64, content: &[GroupCont
         return Ok(false);
     }
     delete_files(dir, APPEND_QUEUE_EXTENSION, number);
+    delete_files(dir, RESERVED_FILE_EXTENSION, u64::MAX);
     delete_files(dir, TEMP_FILE_EXTENSION, u64::MAX);
     Ok(true)
 }

@@ -108,7 +108,8 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
         false
     }
 
-    /// Appends the store's last truncations, and frees as much space as is cheaply possible. Later appends may fail.
+    /// Appends the store's last truncations, and frees as much space as is cheaply possible. No append or purge may run
+    /// meanwhile, and later ones may fail.
     fn close(&self, truncations: LogBatch) -> Result<(), Error> {
         if truncations.groups.is_empty() { Ok(()) } else { self.append(truncations, true) }
     }

@@ -30,6 +30,8 @@ pub const CHECKSUM_BYTES: usize = 4;
 const FILE_NUMBER_DIGITS: usize = 16;
 pub const APPEND_QUEUE_EXTENSION: &str = "raftlog";
 pub const REWRITE_QUEUE_EXTENSION: &str = "rewrite";
+/// The last extension of the files that raft-engine keeps for reuse while it is closed.
+pub const RESERVED_FILE_EXTENSION: &str = "reserved";
 /// Where [`RewriteProgress`] is kept, beside the files.
 pub const REWRITE_PROGRESS_FILE: &str = "rewritten";
 
@@ -145,7 +147,8 @@ pub fn write_first_file(dir: &Path) -> Result<(), Error> {
 /// Whether `dir` holds files of a log, and whether the append queue is among them.
 pub fn has_files(dir: &Path) -> Result<(bool, bool), Error> {
     let has_append = newest_file(dir, APPEND_QUEUE_EXTENSION)?.is_some();
-    let has_others = newest_file(dir, REWRITE_QUEUE_EXTENSION)?.is_some() || newest_file(dir, "reserved")?.is_some();
+    let has_others =
+        newest_file(dir, REWRITE_QUEUE_EXTENSION)?.is_some() || newest_file(dir, RESERVED_FILE_EXTENSION)?.is_some();
     Ok((has_append || has_others, has_append))
 }
 

@@ -53,6 +53,8 @@ fn a_close_leaves_one_small_file_that_can_be_appended_to() {
     for purges in [false, true] {
         let dir = tempfile::tempdir().unwrap();
         let log = used_log(dir.path(), purges);
+        // An earlier close has kept a file for reuse.
+        fs::write(torn::file_of(dir.path(), 1, "raftlog.reserved"), [0; 10_000]).unwrap();
         log.close(closing(R2, 205)).unwrap();
         let expected = content(&log);
         assert!(log.append(closing(R2, 206), true).is_err(), "the open files no longer count");
