@@ -294,4 +294,21 @@ mod tests {
             assert_eq!(codec::encode(&command), [fields.concat(), end].concat().concat());
         }
     }
+
+    #[test]
+    fn many_guards_see_tombstones_and_fail_in_their_own_order() {
+        let engine = crate::engine::MemoryEngine::new();
+        let key = |number: usize| number.to_be_bytes().to_vec();
+        let put = |keyspace, number| Op::Put { keyspace, key: key(number), value: vec![0, 0, 0, 0, 0, 0, 0, 1, 0] };
+        engine.write(vec![put(Keyspace::Lock, 100), put(Keyspace::Data, 150)]).unwrap();
+        let failed = |numbers: Vec<usize>| {
+            let absent = |keyspace, number| Guard { keyspace, key: key(number), expect: GuardCondition::Absent };
+            let guards = numbers.into_iter().flat_map(|at| [absent(Keyspace::Data, at), absent(Keyspace::Lock, at)]);
+            evaluate_guards(&engine, guards.collect(), Vec::new()).unwrap().err()
+        };
+        assert_eq!(failed((0..300).collect()), Some(201));
+        assert_eq!(failed((101..300).collect()), Some(98));
+        assert_eq!(failed((0..300).rev().collect()), Some(298));
+        assert_eq!(failed((151..300).collect()), None);
+    }
 }
