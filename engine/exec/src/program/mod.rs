@@ -12,6 +12,7 @@ pub use suitability::ColumnarSuitability;
 use crate::keys::{IndexLayout, ScanLayout};
 use crate::layout::{CarriedColumns, CopiedColumns, TableLayout};
 use quorate_planner::catalog::{ColumnId, VirtualTable};
+use quorate_planner::plan::logical::collect_columns;
 use quorate_planner::plan::node::Memoize;
 use quorate_planner::plan::partition::PartitionSelector;
 use quorate_planner::plan::{
@@ -22,6 +23,7 @@ use quorate_txn::{CARRIED_COLUMN_BIT, LockMode};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, MemoryFootprint};
 use quorate_types::{Type, stack};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use uses::adapt_scans;
 
@@ -360,14 +362,14 @@ impl ProgramNode {
     fn prune_columns_for_delete(&mut self, delete: &Delete) {
         let ProgramOp::Scan(scan, layout) = &mut self.step else { return };
         let Scan { table, filter, .. } = scan.as_ref();
-        if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() {
-            return;
-        }
+        let mut read = BTreeSet::new();
+        let exprs = filter.iter().chain(delete.returning.iter().flatten());
+        exprs.for_each(|expr| collect_columns(expr, &mut read));
+        // The keys that children refer to are among these.
         let indexed: Vec<_> = table.all_indexes().flat_map(|index| index.used_columns()).collect();
-        layout.row_columns.retain(|(id, place, _)| {
-            let is_it = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if slot == place);
-            indexed.iter().any(|column| column.0 == *id) || filter.as_ref().is_some_and(|filter| filter.any(is_it))
-        });
+        layout
+            .row_columns
+            .retain(|(id, place, _)| indexed.iter().any(|column| column.0 == *id) || read.contains(place));
     }
 
     /// Whether all its locks recheck the rows that have changed.
