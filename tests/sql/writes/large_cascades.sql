@@ -188,3 +188,39 @@ SELECT 1
 count
 0
 SELECT 1
+
+-- A cascade without locks does not pass the lock of a child, and spares the child that has left meanwhile.
+CALL fill()
+----
+CALL
+
+b:
+BEGIN; UPDATE c SET p = 9 WHERE name = 'c21' AND n = 21
+----
+BEGIN
+UPDATE 1
+
+a:
+SET lock_timeout = '100ms'
+----
+SET
+
+DELETE FROM p WHERE id < 9
+----
+ERROR 55P03: canceling statement due to lock timeout
+
+b:
+COMMIT
+----
+COMMIT
+
+a:
+DELETE FROM p WHERE id < 9
+----
+DELETE 9
+
+SELECT count(*) FROM c
+----
+count
+471
+SELECT 1
