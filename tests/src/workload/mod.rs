@@ -20,6 +20,7 @@
 //!   advisory     advisory and table locks             one holder at a time
 //!   prepared     prepared transfers                   the sum; ended only as a client asked
 //!   large        pages of a megabyte                  seen and left as one transaction wrote them
+//!   medium       shelves of a thousand rows           likewise, and no write of a single row is lost
 //!   changes      rows and tables that change, a feed  the replayed feed equals AS OF each ID
 //!   backup       the same beside a continuous backup  a restore to any ID equals AS OF that ID
 //!   notify       counters that notify of each value   listeners hear every value once, in order
@@ -54,7 +55,7 @@ use quorate_bench::target::{Row, Target, TargetError};
 use std::sync::Arc;
 
 /// The names of the workloads.
-pub const NAMES: [&str; 31] = [
+pub const NAMES: [&str; 32] = [
     "bank",
     "list-append",
     "register",
@@ -86,6 +87,7 @@ pub const NAMES: [&str; 31] = [
     "numbering",
     "orphans",
     "orders",
+    "medium",
 ];
 
 /// The operations of clients, and the invariants to check.
@@ -139,6 +141,7 @@ pub fn named(name: &str) -> Arc<dyn Workload> {
         "schema" => Arc::new(indexes::schema::SchemaWorkload::default()),
         "prepared" => Arc::new(locks::prepared::PreparedWorkload::default()),
         "large" => Arc::new(isolation::large::LargeWorkload::default()),
+        "medium" => Arc::new(isolation::medium::MediumWorkload::default()),
         "wide" => Arc::new(isolation::wide::WideWorkload::default()),
         "batch" => Arc::new(batch::BatchWorkload::default()),
         "notify" => Arc::new(notify::NotifyWorkload::default()),

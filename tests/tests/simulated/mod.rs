@@ -122,6 +122,13 @@ fn stopped_clocks_harm_only_reads_under_the_oracles_lease() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
+fn blocks_of_rows_commit_whole() {
+    let report = check(&RunPlan { tells: true, ..RunPlan::of(2, "medium", 3, 120, &FaultKind::ALL) });
+    assert!(report.story.iter().any(|line| line.contains("Fill")), "no rows were written in place");
+}
+
+#[test]
 fn orders_hold_in_copies_and_gaps() {
     let report = check(&RunPlan { tells: true, ..RunPlan::of(2, "orders", 3, 120, &FaultKind::ALL) });
     for answer in ["Closed(", "RowsWithGaps"] {

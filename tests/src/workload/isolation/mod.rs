@@ -5,6 +5,7 @@ pub(super) mod bank;
 pub(super) mod counter;
 pub(super) mod large;
 pub(super) mod long_fork;
+pub(super) mod medium;
 pub(super) mod register;
 pub(super) mod sequential;
 pub(super) mod set;
