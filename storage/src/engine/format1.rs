@@ -269,7 +269,8 @@ impl Engine for DiskEngine {
         let _one_writer = self.writer.lock();
         *self.before_batch.write() = Some(self.database.snapshot());
         let count = self.batches.fetch_add(1, Ordering::AcqRel);
-        self.recall.begin_batch(&ops, count + 2);
+        self.recall.begin_batch();
+        ops.iter().for_each(|op| self.recall.apply(op, count + 2));
         let result = self.batch(ops).commit();
         if result.is_err() {
             self.recall.clear();

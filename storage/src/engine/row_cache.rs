@@ -6,7 +6,7 @@
 //! ```text
 //!   reader   sees batch 20 ─► cached, by a batch up to 20? it is right
 //!                 └─► read the tree ─► `fill`: no batch begun since 20? keep a copy       (under `filling`, shared)
-//!   writer   batch 21 begins ─► `begin_batch`: wait for fills in progress, update what is cached ─► tree ─► published
+//!   writer   batch 21 begins ─► `begin_batch`: wait for fills in progress ─► update cache and tree ─► published
 //! ```
 //! A reader fills the cache only if it sees that no batch has begun since its read. So a value older than a batch never
 //! enters the cache after that batch has updated it.
@@ -101,20 +101,21 @@ impl RowCache {
         }
     }
 
-    /// Updates the cached keys with the writes of `batch`, which has begun. Other keys are not added.
-    pub fn begin_batch(&self, ops: &[Op], batch: u64) {
-        // Wait for readers that are inserting values from before the batch.
+    /// Waits for readers that are inserting values from before the batch that has just begun.
+    pub fn begin_batch(&self) {
         drop(self.filling.write());
-        for op in ops {
-            match op {
-                Op::Put { keyspace: Keyspace::Data, key, value } => self.update(key, Some(value), batch),
-                Op::Delete { keyspace: Keyspace::Data, key } => self.update(key, None, batch),
-                _ => {}
-            }
+    }
+
+    /// As [`RowCache::update`], for a write to any keyspace.
+    pub fn apply(&self, op: &Op, batch: u64) {
+        match op {
+            Op::Put { keyspace: Keyspace::Data, key, value } => self.update(key, Some(value), batch),
+            Op::Delete { keyspace: Keyspace::Data, key } => self.update(key, None, batch),
+            _ => {}
         }
     }
 
-    /// Updates `key`, if it is cached. [`RowCache::begin_batch`] must have been called for the batch.
+    /// Updates a key with a write of `batch`, if it is cached. [`RowCache::begin_batch`] comes first.
     pub fn update(&self, key: &[u8], value: Option<&[u8]>, batch: u64) {
         if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
             self.values.remove(key);

@@ -1,7 +1,7 @@
 //! Writes batches, and seals the memtable when it is full.
 //!
 //! ```text
-//!    batch 21    begun = 21 ─► the cached values of its keys ─► its writes into the memtable ─► visible = 21
+//!    batch 21    begun = 21 ─► its writes into the row cache and into the memtable ──────► visible = 21
 //!   readers     see batch 20 ........................................................... │ see batch 21
 //! ```
 //! Memtables are sealed between two batches only, under the writer's lock, so a flush holds whole batches of all keyspaces.
@@ -90,7 +90,7 @@ impl LsmEngine {
         self.drop_needless_deletions(writer);
         let batch = self.visible.load(Ordering::Relaxed) + 1;
         self.begun.store(batch, Ordering::Release);
-        self.recall.begin_batch(&ops, batch);
+        self.recall.begin_batch();
         active.begin_batch(batch, bytes);
         for (keyspace, block) in blocks {
             if *keyspace == Keyspace::Data {
@@ -102,6 +102,7 @@ impl LsmEngine {
             active.write_block(*keyspace, block, batch, &writer.views);
         }
         for op in ops {
+            self.recall.apply(&op, batch);
             let (keyspace, key, value) = match op {
                 Op::Put { keyspace, key, value } => (keyspace, key, Some(Bytes::from(value))),
                 Op::Delete { keyspace, key } => (keyspace, key, None),

@@ -81,6 +81,12 @@ impl Iterator for ReverseCursor {
     type Item = Result<(Bytes, VersionedWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.advance().map_err(|error| self.table.error(error)).transpose()
+        let next = self.advance();
+        if next.is_err() {
+            // Going on would pass over the entries of the damaged block.
+            self.span.end.clear();
+            self.ready.clear();
+        }
+        next.map_err(|error| self.table.error(error)).transpose()
     }
 }
