@@ -52,7 +52,7 @@ SELECT count(*) FROM t WHERE tags @> '{3}';
 SELECT count(*) FROM t WHERE name COLLATE "en-x-icu" > 'row 5'
 ----
 count | sum | max
-880 | 7920.00 | c8  
+880 | 7920.00 | c8
 SELECT 1
 count
 1490
