@@ -17,6 +17,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use smallvec::SmallVec;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The bytes of an entry besides its key and value: its slots in the map and in the queue, and two allocations.
 const ENTRY_OVERHEAD_BYTES: u64 = 224;
@@ -25,6 +26,10 @@ const TYPICAL_ENTRY_BYTES: u64 = 512;
 
 /// Longer values are not cached: copying one costs more than finding it again, and it would evict hundreds.
 const MAX_VALUE_BYTES: usize = 64 << 10;
+
+/// An absent key is mostly about to be inserted. Its entry then serves the commit, and the first read of the row. More absent
+/// keys than this between two batches belong to a load, whose commit has a cursor, and which would displace everything else.
+const MAX_ABSENT_KEYS_PER_BATCH: u32 = 512;
 
 /// The cache lends its bytes in steps of one part in so many, and always keeps some of these parts.
 const LOAN_STEPS: u64 = 128;
@@ -50,6 +55,8 @@ pub(super) struct RowCache {
     values: Cache<RowCacheKey, CachedValue, Weigher, ahash::RandomState>,
     /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
+    /// The absent keys that were cached since the last batch began.
+    absent_keys: AtomicU32,
     /// The bytes that the row cache and the segment cache share.
     budget: u64,
     /// The part of the budget that the segment cache has borrowed.
@@ -62,7 +69,13 @@ impl RowCache {
         let items = usize::try_from(bytes / TYPICAL_ENTRY_BYTES).unwrap_or(usize::MAX);
         let hasher = ahash::RandomState::new();
         let values = Cache::with(items, bytes, Weigher, hasher, DefaultLifecycle::default());
-        RowCache { values, filling: RwLock::new(()), budget: bytes, lent: Mutex::new(0) }
+        RowCache {
+            values,
+            filling: RwLock::new(()),
+            absent_keys: AtomicU32::new(0),
+            budget: bytes,
+            lent: Mutex::new(0),
+        }
     }
 
     /// The most bytes that it lends.
@@ -91,8 +104,11 @@ impl RowCache {
 
     /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
-        if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
-            return;
+        match value {
+            Some(value) if value.len() > MAX_VALUE_BYTES => return,
+            Some(_) => {}
+            None if self.absent_keys.load(Ordering::Relaxed) >= MAX_ABSENT_KEYS_PER_BATCH => return,
+            None => drop(self.absent_keys.fetch_add(1, Ordering::Relaxed)),
         }
         let (key, value) = (RowCacheKey::from_slice(key), value.map(|value| copy(value)));
         let _not_during_a_batch = self.filling.read();
@@ -103,6 +119,7 @@ impl RowCache {
 
     /// Waits for readers that are inserting values from before the batch that has just begun.
     pub fn begin_batch(&self) {
+        self.absent_keys.store(0, Ordering::Relaxed);
         drop(self.filling.write());
     }
 

@@ -112,8 +112,6 @@ use std::sync::{Arc, OnceLock, PoisonError};
 const MANIFEST: &str = "manifest";
 /// The level of a new table until it is installed, when the other tables determine its real level.
 const UNASSIGNED_LEVEL: u8 = u8::MAX;
-/// The row cache notes the absence of a key only if the filters of more tables than this had to be asked.
-const MAX_CHEAP_FILTERS: usize = 2;
 
 /// Thresholds in bytes. They affect when work happens, never the results of reads; tests make them small.
 #[derive(Clone, Copy, Debug)]
@@ -396,13 +394,10 @@ impl Engine for LsmEngine {
             if let Some(known) = recall.and_then(|recall| recall.get(key, batch)) {
                 return Ok(known);
             }
-            let layers = self.layers();
-            let is_in_few_tables = || layers.tables.candidates(keyspace, key).nth(MAX_CHEAP_FILTERS).is_none();
-            let value = match layers.get(keyspace, key, batch)? {
+            let value = match self.layers().get(keyspace, key, batch)? {
                 LookupResult::Overwritten => continue,
-                // Finding these again costs less than an entry in the cache.
+                // Finding it again costs less than a copy for the cache.
                 LookupResult::InBlock(value) => return Ok(value),
-                LookupResult::Nothing if recall.is_none() || is_in_few_tables() => return Ok(None),
                 LookupResult::Value(value) => value,
                 LookupResult::Nothing => None,
             };

@@ -58,14 +58,14 @@ impl WriteSamples {
 
 /// Samples a table by the top level of its index, ascending.
 pub(super) fn sample_table_index(table: &Table) -> lsm_tree::Result<Vec<KeySample>> {
-    let metadata = &table.inner()?.metadata;
-    let top = table.top_index()?;
+    let file = table.opened()?;
+    let top = &file.top_index;
     let index = index_reader(top)?;
     let key_bytes = top.len() / index.count();
     // Tables of earlier releases have small blocks whatever their keys, and then few entries in each.
-    let entries = metadata.item_count / metadata.data_block_count.max(1);
+    let entries = file.entries / file.data_blocks.max(1);
     let block = block_bytes(key_bytes).min((entries as usize * key_bytes).max(block_bytes(0)));
-    let total = (metadata.data_block_count * block as u64).max(metadata.file_size);
+    let total = (file.data_blocks * block as u64).max(file.data_bytes);
     let bytes = total / index.count() as u64;
     // The keys are copied, so that they do not keep the whole index in memory.
     let sample = |number| Some(KeySample { key: Bytes::copy_from_slice(&top[index.entry(number)?.last_key]), bytes });

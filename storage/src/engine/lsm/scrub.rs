@@ -144,7 +144,7 @@ impl LsmEngine {
         let bytes = reading.offset - before;
         match stepped {
             Ok(false) => *current = Some(reading),
-            Ok(true) if table.inner().is_ok() => self.tables.marks.remove(table.id),
+            Ok(true) if table.opened().is_ok() => self.tables.marks.remove(table.id),
             // The file came back after the engine was opened without it.
             Ok(true) => {}
             Err(error) if !is_damage(&error) => return Err(Error::io(format!("reading {}", path.display()), error)),

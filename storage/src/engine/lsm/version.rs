@@ -110,7 +110,7 @@ impl Version {
     }
 
     /// The tables that may hold `key`, newest first.
-    pub(super) fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a LiveTable> {
+    fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a LiveTable> {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
         let sorted = sorted.iter().filter_map(|level| level.get(seek_table(level, key)));
         newest_first.iter().chain(sorted).filter(|placed| placed.may_hold(key))

@@ -41,7 +41,8 @@ impl BlockCursor {
 
     /// Moves to the first block that ends at or after `key`; `false` if there is none.
     pub fn seek(&mut self, table: &Table, key: &[u8]) -> lsm_tree::Result<bool> {
-        let part_number = if table.has_partitioned_index()? { count_below(table.top_index()?, key)? } else { 0 };
+        let file = table.opened()?;
+        let part_number = if file.has_partitioned_index { count_below(&file.top_index, key)? } else { 0 };
         if !self.enter_part(table, part_number)? {
             return Ok(false);
         }
@@ -76,8 +77,7 @@ impl BlockCursor {
         if let Some(block) = table.cached_block(offset) {
             return Ok(block.data.into());
         }
-        let compression = table.inner()?.metadata.data_block_compression;
-        let block = Block::from_reader(&mut self.read_raw_block(table)?, compression)?;
+        let block = Block::from_reader(&mut self.read_raw_block(table)?, table.opened()?.data_compression)?;
         table.cache_block(offset, block, BlockType::Data, admission)
     }
 
@@ -93,12 +93,12 @@ impl BlockCursor {
         if number >= part_count(table)? {
             return Ok(false);
         }
-        let top = table.top_index()?;
-        self.index = if table.has_partitioned_index()? {
-            let part = index_reader(top)?.entry(number).ok_or_else(malformed_block_error)?;
+        let file = table.opened()?;
+        self.index = if file.has_partitioned_index {
+            let part = index_reader(&file.top_index)?.entry(number).ok_or_else(malformed_block_error)?;
             table.load_part(part.handle, BlockType::Index)?
         } else {
-            top.clone()
+            file.top_index.clone()
         };
         self.part_number = number;
         self.current = IndexEntry::default();
@@ -120,7 +120,7 @@ impl BlockCursor {
     fn read_raw_block(&mut self, table: &Table) -> lsm_tree::Result<&[u8]> {
         let offset = self.offset();
         let size = self.current.handle.size() as usize;
-        let rest_of_file = table.inner()?.metadata.file_size.saturating_sub(offset);
+        let rest_of_file = table.opened()?.data_bytes.saturating_sub(offset);
         if size as u64 > rest_of_file {
             return Err(malformed_block_error());
         }
@@ -147,5 +147,6 @@ pub(super) fn count_below(index: &[u8], key: &[u8]) -> lsm_tree::Result<usize> {
 }
 
 fn part_count(table: &Table) -> lsm_tree::Result<usize> {
-    if table.has_partitioned_index()? { Ok(index_reader(table.top_index()?)?.count()) } else { Ok(1) }
+    let file = table.opened()?;
+    if file.has_partitioned_index { Ok(index_reader(&file.top_index)?.count()) } else { Ok(1) }
 }

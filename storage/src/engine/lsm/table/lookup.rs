@@ -4,6 +4,7 @@
 
 use super::block_cursor::{BlockCursor, count_below, index_reader};
 use super::block_format::{BlockReader, KeyEntry};
+use super::file::TableFilter;
 use super::{BlockAdmission, Table, malformed_block_error};
 use crate::Error;
 use bytes::Bytes;
@@ -57,9 +58,11 @@ impl TableLookup {
 
     /// Whether the table may have `key`. It may if it has no filter.
     fn passes_filter(&mut self, table: &Table, key: &[u8], hash: u64) -> lsm_tree::Result<bool> {
-        let Some(top) = table.filter_index()? else {
-            let filter = table.inner()?.pinned_filter_block.as_ref();
-            return filter.map_or(Ok(true), |filter| filter.maybe_contains_hash(hash));
+        let may_contain = |filter: &[u8]| Ok(StandardBloomFilterReader::new(filter)?.contains_hash(hash));
+        let top = match &table.opened()?.filter {
+            TableFilter::None => return Ok(true),
+            TableFilter::Whole(filter) => return may_contain(filter),
+            TableFilter::Partitioned(top) => top,
         };
         if self.filter_part.is_empty() || *key > top[self.filter_last_key.clone()] {
             let parts = index_reader(top)?;
@@ -71,7 +74,7 @@ impl TableLookup {
             self.filter_part = table.load_part(part.handle, BlockType::Filter)?;
             self.filter_last_key = part.last_key;
         }
-        Ok(StandardBloomFilterReader::new(&self.filter_part)?.contains_hash(hash))
+        may_contain(&self.filter_part)
     }
 
     /// Loads the only block that may have `key`; `false` if the table ends before it.

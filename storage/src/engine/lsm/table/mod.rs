@@ -6,6 +6,7 @@
 //! | `cursor.rs`, `reverse_cursor.rs` | read entries in ascending and in descending order |
 //! | `block_cursor.rs` | finds blocks in the index, and loads them |
 //! | `block_format.rs` | parses blocks |
+//! | `file.rs` | opens a file, and keeps its metadata and the top levels of its index and filter |
 //! | `writer.rs` | writes tables |
 //!
 //! A table's filter and index are each one piece that stays in memory while the table is open, until those of all
@@ -21,6 +22,7 @@
 mod block_cursor;
 mod block_format;
 mod cursor;
+mod file;
 mod lookup;
 mod reverse_cursor;
 #[cfg(test)]
@@ -30,10 +32,13 @@ mod writer;
 pub(super) use self::block_cursor::index_reader;
 pub(super) use self::block_format::KeyEntry;
 pub(super) use self::cursor::{TableCursor, TablePosition};
+#[cfg(test)]
+pub(super) use self::file::TableFilter;
 pub(super) use self::lookup::TableLookup;
 pub(super) use self::reverse_cursor::ReverseCursor;
 pub(super) use self::writer::{NewTable, TableSeriesWriter};
 
+use self::file::TableFile;
 use super::damage::DamagedTables;
 use super::files::FileOperations;
 use super::inventory::TableRecord;
@@ -45,7 +50,7 @@ use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
 use lsm_tree::table::filter::standard_bloom::Builder as Filter;
 use lsm_tree::table::{Block, BlockHandle, BlockOffset, Scanner};
-use lsm_tree::{Cache, Checksum, CompressionType, DescriptorTable, GlobalTableId};
+use lsm_tree::{Cache, CompressionType, DescriptorTable, GlobalTableId};
 use parking_lot::Mutex;
 use std::fs::File;
 use std::io::ErrorKind;
@@ -157,25 +162,7 @@ impl TableDirectory {
         checksum: u128,
     ) -> Result<Arc<Table>, Error> {
         let path = self.path(id);
-        let open = || {
-            let blocks = self.block_cache(keyspace).clone();
-            let files = Some(self.open_files.clone());
-            let checksum = Checksum::from_raw(checksum);
-            // lsm-tree lends the filter that it keeps, but not the index.
-            let (pin_filter, pin_index) = (true, false);
-            let table = lsm_tree::Table::recover(
-                path.clone(),
-                checksum,
-                0,
-                TREE_ID,
-                blocks,
-                files,
-                pin_filter,
-                pin_index,
-                Arc::default(),
-            )?;
-            TableFile::read_top_levels(table)
-        };
+        let open = || TableFile::open(&path, checksum, self.block_cache(keyspace));
         // lsm-tree asserts some of what it reads from a table's metadata: a panic here is damage.
         let opened = catch_unwind(AssertUnwindSafe(open));
         let opened = opened.map_err(|_| Error::Damaged(format!("{} cannot be opened", path.display())))?;
@@ -223,34 +210,6 @@ impl TableDirectory {
     }
 }
 
-/// The parts of a table's file that stay in memory.
-struct TableFile {
-    inner: lsm_tree::Table,
-    /// The index, or its top level.
-    top_index: Bytes,
-    /// The top level of a partitioned filter.
-    filter_index: Option<Bytes>,
-}
-
-impl TableFile {
-    fn read_top_levels(inner: lsm_tree::Table) -> lsm_tree::Result<TableFile> {
-        let file = File::open(inner.path.as_path())?;
-        let read = |handle| {
-            let block = Block::from_file(&file, handle, inner.metadata.index_block_compression)?;
-            check_block_type(&block, BlockType::Index).map(|()| Bytes::from(block.data))
-        };
-        let top_index = read(inner.regions.tli)?;
-        let filter_index = inner.regions.filter_tli.map(read).transpose()?;
-        Ok(TableFile { inner, top_index, filter_index })
-    }
-
-    /// lsm-tree keeps copies of its own of the top levels of a partitioned index and filter.
-    fn resident_bytes(&self) -> u64 {
-        let filter = self.filter_index.as_ref().map_or(self.inner.pinned_filter_size(), |top| 2 * top.len());
-        (filter + self.top_index.len() + self.inner.pinned_block_index_size()) as u64
-    }
-}
-
 fn check_block_type(block: &Block, expected: BlockType) -> lsm_tree::Result<()> {
     if block.header.block_type == expected { Ok(()) } else { Err(malformed_table_error("a block has the wrong type")) }
 }
@@ -295,39 +254,18 @@ pub(super) struct Table {
 impl Table {
     /// The number of entries that are deletions.
     pub(super) fn deletions(&self) -> u64 {
-        self.inner().map_or(0, lsm_tree::Table::tombstone_count)
+        self.opened.as_ref().map_or(0, |file| file.deletions)
     }
 
     /// The number of entries that are values.
     pub(super) fn values(&self) -> u64 {
-        self.inner().map_or(0, |inner| inner.metadata.item_count).saturating_sub(self.deletions())
+        self.opened.as_ref().map_or(0, |file| file.entries).saturating_sub(self.deletions())
     }
 
+    /// Fails if the file could not be opened.
     #[inline]
-    fn opened(&self) -> lsm_tree::Result<&TableFile> {
+    pub(super) fn opened(&self) -> lsm_tree::Result<&TableFile> {
         self.opened.as_ref().ok_or_else(|| malformed_table_error("the file could not be opened"))
-    }
-
-    #[inline]
-    pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
-        Ok(&self.opened()?.inner)
-    }
-
-    /// The index, or its top level.
-    #[inline]
-    pub(super) fn top_index(&self) -> lsm_tree::Result<&Bytes> {
-        Ok(&self.opened()?.top_index)
-    }
-
-    #[inline]
-    fn has_partitioned_index(&self) -> lsm_tree::Result<bool> {
-        Ok(self.inner()?.regions.index.is_some())
-    }
-
-    /// The top level of the filter, if that is partitioned.
-    #[inline]
-    fn filter_index(&self) -> lsm_tree::Result<Option<&Bytes>> {
-        Ok(self.opened()?.filter_index.as_ref())
     }
 
     /// The number of the segment to which the block at this offset belongs.
@@ -382,7 +320,7 @@ impl Table {
         }
         let compression = match block_type {
             BlockType::Filter => CompressionType::None,
-            _ => self.inner()?.metadata.index_block_compression,
+            _ => self.opened()?.index_compression,
         };
         let block = Block::from_file(&*self.file()?, handle, compression)?;
         self.cache_block(handle.offset(), block, block_type, BlockAdmission::AtOnce)
@@ -409,7 +347,8 @@ impl Table {
 
     /// Reads all entries, bypassing the cache.
     pub(super) fn read_all(&self) -> lsm_tree::Result<Scanner> {
-        self.inner()?.scan()
+        let file = self.opened()?;
+        Scanner::new(&self.path(), file.data_blocks as usize, file.data_compression, 0)
     }
 
     pub(super) fn newest_id(&self) -> u64 {

@@ -101,7 +101,7 @@ impl<'a> TableSeriesWriter<'a> {
             level: UNASSIGNED_LEVEL,
             newest: self.newest,
             checksum,
-            bytes: table.inner().map_or(0, |inner| inner.metadata.file_size),
+            bytes: table.opened().map_or(0, |file| file.data_bytes),
             smallest: smallest.to_vec(),
             greatest: greatest.to_vec(),
             gone: Vec::new(),

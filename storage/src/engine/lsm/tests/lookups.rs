@@ -2,6 +2,7 @@
 
 use super::dying::next;
 use crate::engine::lsm::LsmEngine;
+use crate::engine::lsm::table::{TableFilter, index_reader};
 use crate::engine::{Engine, EngineSettings, Op, SortedLookup};
 use crate::sorted::BlockBuilder;
 use crate::{Keyspace, Span};
@@ -136,10 +137,13 @@ fn a_damaged_block_fails_its_keys_and_marks_the_table() {
         write(&engine, &mut Model::new(), 4, Some(2));
         engine.persist().unwrap();
         let table = engine.layers().tables.all().max_by_key(|placed| placed.table.id).unwrap().table.clone();
-        let regions = &table.inner().unwrap().regions;
         // A data block, and a part of the index and of the filter where those are read late.
-        let partitioned = regions.index.into_iter().chain(regions.filter_tli.and(regions.filter));
-        let offsets: Vec<u64> = partitioned.map(|region| *region.offset() + 50).chain([5_000]).collect();
+        let mut offsets = vec![5_000];
+        let file = table.opened().unwrap();
+        if let TableFilter::Partitioned(filter_index) = &file.filter {
+            let first_part = |top| *index_reader(top).unwrap().entry(0).unwrap().handle.offset();
+            offsets.extend([first_part(&file.top_index) + 50, first_part(filter_index) + 50]);
+        }
         assert_eq!(offsets.len(), if cache_bytes == 0 { 3 } else { 1 });
 
         let sound = std::fs::read(table.path()).unwrap();
@@ -161,4 +165,18 @@ fn a_damaged_block_fails_its_keys_and_marks_the_table() {
             assert_eq!(Vec::from_iter(engine.damage().iter().map(|damage| damage.table)), [table.id]);
         }
     }
+}
+
+#[test]
+fn a_load_does_not_fill_the_row_cache_with_absent_keys() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(&directory, 64 << 20);
+    let is_cached_by_a_lookup = |number| {
+        assert_eq!(engine.get(Keyspace::Data, &key(number)).unwrap(), None);
+        engine.cached(&key(number)).is_some()
+    };
+    assert_eq!((1..5_000).filter(|number| is_cached_by_a_lookup(*number)).count(), 512);
+    write_block(&engine, &mut Model::new(), 1..5_000, 1);
+    assert_eq!(engine.cached(&key(1)).flatten().as_deref(), Some(&[1; 12][..]));
+    assert!(is_cached_by_a_lookup(5_000));
 }

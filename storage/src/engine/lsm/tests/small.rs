@@ -286,8 +286,8 @@ fn scans_begin_and_end_anywhere_in_blocks_and_in_parts_of_the_index() {
         engine.persist().unwrap();
         let layers = engine.layers();
         let table = &layers.tables.all().next().unwrap().table;
-        assert_eq!(table.inner().unwrap().regions.index.is_some(), is_partitioned);
-        assert!(index_reader(table.top_index().unwrap()).unwrap().count() > 3);
+        assert_eq!(table.opened().unwrap().has_partitioned_index, is_partitioned);
+        assert!(index_reader(&table.opened().unwrap().top_index).unwrap().count() > 3);
 
         let short = (0..KEYS + 2).map(|start| (start, start + 1 + start % 5));
         for (start, end) in short.chain((0..KEYS).step_by(997).map(|start| (start, 2 * start + 500))) {
