@@ -155,16 +155,16 @@ impl<'a> MvccReader<'a> {
         } else if keys.clone().is_sorted_by(|key, next| key < next)
             && let Some((first, last)) = keys.clone().next().zip(keys.clone().last())
         {
-            KeySource::Ascending(Box::new(self.sorted_lookup(first, last, at)))
+            KeySource::Ascending(Box::new(self.sorted_lookup(first, last)))
         } else {
-            KeySource::ReadAhead(Box::new(self.read_ahead(keys, at)))
+            KeySource::ReadAhead(Box::new(self.read_ahead(keys)))
         };
         KeyReader { versions: self, at, source }
     }
 
-    fn sorted_lookup(&self, first: &[u8], last: &[u8], at: TxnId) -> SortedLookup<'a> {
+    fn sorted_lookup(&self, first: &[u8], last: &[u8]) -> SortedLookup<'a> {
         let span = Span::new(first, Span::point(last).end);
-        SortedLookup::with_row_cache(self.engine, span, self.min_needed_tombstone_id(at))
+        SortedLookup::with_row_cache(self.engine, span, 0)
     }
 
     /// Whether an intent may stand for the newest version of `key`. Intents must be read before Data, so no cursor can serve it.
@@ -173,7 +173,7 @@ impl<'a> MvccReader<'a> {
     }
 
     /// The values in Data of `keys`, in their order, as far as they are cached or [`MAX_READ_AHEAD_BYTES`] allows.
-    fn read_ahead<'k>(&self, keys: impl Iterator<Item = &'k [u8]>, at: TxnId) -> ReadAhead {
+    fn read_ahead<'k>(&self, keys: impl Iterator<Item = &'k [u8]>) -> ReadAhead {
         // A cached key costs less than its sorting would.
         let mut ahead = ReadAhead::default();
         ahead.values.reserve(keys.size_hint().1.unwrap_or_default());
@@ -191,7 +191,7 @@ impl<'a> MvccReader<'a> {
         // The cursor reads the others.
         sort_keys(&mut missing);
         let Some(((_, first, _), (_, last, _))) = missing.first().zip(missing.last()) else { return ahead };
-        let mut lookup = self.sorted_lookup(first, last, at);
+        let mut lookup = self.sorted_lookup(first, last);
         let mut bytes = 0;
         for (_, key, place) in missing {
             // A key that fails does so again in its turn, if the reply has room for it.
