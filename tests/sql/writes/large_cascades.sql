@@ -26,7 +26,7 @@ CALL
 INSERT 0 2
 INSERT 0 1
 
--- The keys of unread children reach the next level.
+-- The keys of the children reach the next level.
 DELETE FROM p WHERE id < 9
 ----
 ERROR 23503: update or delete on table "c" violates foreign key constraint "debt_name_n_fkey" on table "debt"
@@ -36,6 +36,49 @@ DELETE FROM debt
 ----
 DELETE 1
 
+-- Children that are parents too are locked, so the inserter of a grandchild is waited for, and commits.
+b:
+BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO toy VALUES ('c998', 998)
+----
+BEGIN
+INSERT 0 1
+
+a:
+SET lock_timeout = '100ms'
+----
+SET
+
+DELETE FROM p WHERE id < 9
+----
+ERROR 55P03: canceling statement due to lock timeout
+
+DELETE FROM c
+----
+ERROR 55P03: canceling statement due to lock timeout
+
+b:
+COMMIT
+----
+COMMIT
+
+a:
+RESET lock_timeout
+----
+RESET
+
+DELETE FROM p WHERE id < 9
+----
+DELETE 9
+
+SELECT * FROM toy; DROP TABLE toy, debt; CALL fill()
+----
+name | n
+c9 | 9
+SELECT 1
+DROP TABLE
+CALL
+
+-- Now no child is read.
 DELETE FROM p WHERE id < 9
 ----
 DELETE 9
@@ -43,7 +86,6 @@ DELETE 9
 -- No entry is left behind: one would be counted, or stop the insertion of its row.
 SET enable_seqscan = off;
 SELECT count(*), min(p) FROM c WHERE p >= 0;
-SELECT * FROM toy;
 CALL fill();
 SELECT count(*) FROM c WHERE n > 10 AND p + n > 0
 ----
@@ -51,19 +93,15 @@ SET
 count | min
 470 | 9
 SELECT 1
-name | n
-c9 | 9
-SELECT 1
 CALL
 count
 4690
 SELECT 1
 
 -- An index of a further column needs the rows.
-DROP PUBLICATION children; DROP TABLE toy, debt; CREATE UNIQUE INDEX by_note ON c (note)
+DROP PUBLICATION children; CREATE UNIQUE INDEX by_note ON c (note)
 ----
 DROP PUBLICATION
-DROP TABLE
 CREATE INDEX
 
 DELETE FROM p WHERE id < 9

@@ -15,8 +15,10 @@ pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Opt
     let mut source = SourceRows::new(context)?;
     let (mut count, mut out) = (0, Vec::new());
     while let Some(rows) = source.next(context, || false).await? {
-        // The next page is likely to be as long as this one.
-        context.txn.expect_row_changes(rows.len());
+        // The next page is likely to be as long as this one. Parents stay locked longer: only a lock waits for a new child.
+        if delete.rules.referenced_by.is_empty() {
+            context.txn.expect_row_changes(rows.len());
+        }
         let (mut changes, mut extras) = (Vec::with_capacity(rows.len()), Vec::new());
         for mut row in rows {
             if source.try_claim_row(context, &row, "deleted")? {

@@ -17,8 +17,10 @@ pub async fn run(context: &mut Context<'_>, update: &Update) -> Result<(u64, Opt
     let (mut source, mut count, mut out) = (SourceRows::new(context)?, 0, Vec::new());
     let frees_keys = || may_change_unique_key(&update.table, &update.rules, update.set.iter().map(|(place, _)| *place));
     while let Some(rows) = source.next(context, frees_keys).await? {
-        // The next page is likely to be as long as this one.
-        context.txn.expect_row_changes(rows.len());
+        // The next page is likely to be as long as this one. Parents stay locked longer: only a lock waits for a new child.
+        if update.rules.referenced_by.is_empty() {
+            context.txn.expect_row_changes(rows.len());
+        }
         let mut rows = rows.into_iter();
         while rows.len() > 0 {
             count += update_next_rows(context, update, (&mut source, &mut rows), frees_keys, &mut out).await?;

@@ -6,7 +6,8 @@
 //!
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
 //! The search finds only their keys. The rows are read with their locks, and changed part by part. A statement that has
-//! stopped locking reads them without locks, or not at all (`unread_children.rs`).
+//! stopped locking reads them without locks, or not at all (`unread_children.rs`). It still locks children that are parents
+//! too: a write alone would pass the KEY SHARE lock of a grandchild's inserter, whose commit would then fail.
 
 use super::children::{comparable_parent_key, find_child_keys, refers_to};
 use super::foreign_key::key_at;
@@ -266,15 +267,17 @@ async fn write_children(
     let layout = Arc::new(TableLayout::new(link.child.clone()));
     let mut writer = TableWriter::new(layout.clone(), rules).with_foreign_key_actions(actions);
     let only_deletes = batch.iter().all(|cascade| cascade.key.event(link) == Events::DELETE);
+    let is_referenced = |part: &ForeignKeyLink| actions.iter().any(|it| it.link.parent.id == part.child.id);
+    let is_parent = is_referenced(link) || child_table_links(actions, link).into_iter().any(is_referenced);
     if only_deletes && !rules.has_triggers() && rules.routing.is_none() && rules.policies.is_empty() {
-        if !context.txn.should_lock_before_write()
+        if !is_parent
+            && !context.txn.should_lock_before_write()
             && let Some(decoder) = UnreadChildDecoder::of(link, &layout)
         {
             delete_unread_children(context, &mut writer, &decoder, batch, &children).await?;
             return Ok(vec![false; batch.len()]);
         }
         // Neighbours are cheaper to read and to lock. Further cascades and subscribers would notice the order.
-        let is_parent = actions.iter().any(|it| it.link.parent.id == link.child.id);
         if children.len() > CHILD_LOCK_BATCH_ROWS && !is_parent && !record::is_recorded(context, &layout) {
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             children.sort_unstable_by_key(|&(_, child)| child.row_key.as_slice());
@@ -289,7 +292,7 @@ async fn write_children(
     while let Some(mode) = rest.first().map(|(family, _)| modes[*family]) {
         let alike = rest.iter().take(CHILD_LOCK_BATCH_ROWS).take_while(|(family, _)| modes[*family] == mode);
         let keys = Vec::from_iter(alike.map(|(_, child)| child.row_key.clone()));
-        let lock = context.txn.should_lock_before_write().then_some((mode, LockWait::Wait));
+        let lock = (is_parent || context.txn.should_lock_before_write()).then_some((mode, LockWait::Wait));
         let values = context.txn.with_large_values_of(&loaded).get_many_partial(&keys, lock, &None).await?;
         let read;
         (read, rest) = rest.split_at(values.len());
