@@ -37,6 +37,13 @@ id | total
 2900 | 362.50
 SELECT 2
 
+-- More keys than a plain call takes.
+SELECT count(*), sum(id), sum(length(body)) FROM item WHERE id = ANY (ARRAY(SELECT i * 7 % 4000 FROM generate_series(1, 1025) i))
+----
+count | sum | sum
+857 | 1287000 | 548480
+SELECT 1
+
 -- A limit ends a list of spans within one of them, and at its end.
 SELECT code, id FROM item WHERE code IN (900, 5, -1, 77, 1499, 300, 301, 42, 1000) ORDER BY code, id LIMIT 3
 ----

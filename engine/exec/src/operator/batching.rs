@@ -3,6 +3,7 @@
 //! Outside of such a subquery they go straight to the statement's reader. Inside, a read that has not been answered yet is noted and
 //! ends its run. When all runs have had their turn, the noted reads are sent together.
 
+use super::BATCH_ROWS;
 use crate::eval::Context;
 use bytes::Bytes;
 use quorate_net::runtime::box_in_place;
@@ -11,6 +12,8 @@ use quorate_types::error::Result;
 
 /// Fewer keys go through the transaction's cache of rows, where a later statement may find them.
 const MIN_KEYS_FOR_PLAIN_CALL: usize = 8;
+/// A plain call records all its keys, however few it answers. More keys go into requests, which shrink to the keys that a part holds.
+const MAX_KEYS_FOR_PLAIN_CALL: usize = BATCH_ROWS;
 
 type OptionalRowLock = Option<(LockMode, LockWait)>;
 
@@ -42,7 +45,7 @@ impl Context<'_> {
         {
             return Ok(values);
         }
-        if lock.is_none() && keys.len() >= MIN_KEYS_FOR_PLAIN_CALL {
+        if lock.is_none() && (MIN_KEYS_FOR_PLAIN_CALL..=MAX_KEYS_FOR_PLAIN_CALL).contains(&keys.len()) {
             let borrowed = Vec::from_iter(keys.iter().map(Vec::as_slice));
             if let Some(values) = self.reader().get_many_partial_now(&borrowed, columns)? {
                 return Ok(values);
