@@ -94,6 +94,23 @@ count | sum
 121 | 181500
 SELECT 1
 
+-- A long list of numbers excludes partitions from the plan.
+CREATE TABLE part (id int PRIMARY KEY) PARTITION BY RANGE (id);
+CREATE TABLE part_low PARTITION OF part FOR VALUES FROM (0) TO (1000);
+CREATE TABLE part_high PARTITION OF part FOR VALUES FROM (1000) TO (2000)
+----
+CREATE TABLE
+CREATE TABLE
+CREATE TABLE
+
+EXPLAIN (COSTS OFF) SELECT id FROM part WHERE id IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39, 40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52, 53, 54, 55, 56, 57, 58, 59, 60, 61, 62, 63, 64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 76, 77, 78, 79, 80, 81, 82, 83, 84, 85, 86, 87, 88, 89, 90, 91, 92, 93, 94, 95, 96, 97, 98, 99, 100, 101)
+----
+QUERY PLAN
+Append
+  ->  Index Scan using part_low_pkey on part_low
+        Index Cond: ((id = 1) OR (id = 2) OR ... 99 more)
+EXPLAIN
+
 -- A subquery by key: NULL, absent and repeated keys, and a filter and a projection that read the outer row.
 SELECT i, (SELECT total + i FROM item WHERE id = nullif(i % 4, 2) * 1000 AND code <> i * 100) FROM generate_series(1, 9) i
 ----

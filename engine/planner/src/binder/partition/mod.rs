@@ -28,6 +28,10 @@ use std::sync::Arc;
 
 pub(super) use alter::extend_index_to_partitions;
 
+/// A text with more literals is planned as it was written. As parameters they would exclude no partition from the plan, and the
+/// gate of each would repeat them all.
+const MAX_LITERALS_AS_PARAMETERS: usize = 100;
+
 /// Runs `bind` outside of any statement, for SQL that the catalog keeps with a table.
 pub(super) fn with_standalone_binder<T>(
     catalog: &CatalogView,
@@ -133,6 +137,7 @@ impl Binder<'_> {
         bound.visit_queries(&mut find);
         self.cte_queries.iter().for_each(&mut find);
         visit_check_queries(bound, &mut find);
+        self.refuse_if_auto_parameterized(!named.is_empty() && self.parameters.len() > MAX_LITERALS_AS_PARAMETERS)?;
         let (catalog, mut splits) = (self.context.catalog, PartitionedTables::new());
         for table in named.values().flat_map(|table| catalog.partition_tree(table)) {
             interrupt::spend(table.columns.len())?;
