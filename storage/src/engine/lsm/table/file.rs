@@ -39,7 +39,17 @@ impl TableFile {
     /// Opens a table. lsm-tree wants a `cache`, but puts nothing into it here. It may panic on damage.
     pub(super) fn open(path: &Path, checksum: u128, cache: &Arc<Cache>) -> lsm_tree::Result<TableFile> {
         let checksum = Checksum::from_raw(checksum);
-        let table = lsm_tree::Table::recover(path.into(), checksum, 0, TREE_ID, cache.clone(), None, false, false)?;
+        let table = lsm_tree::Table::recover(
+            path.into(),
+            checksum,
+            0,
+            TREE_ID,
+            cache.clone(),
+            None,
+            false,
+            false,
+            Arc::default(),
+        )?;
         let metadata = &table.metadata;
         let file = File::open(path)?;
         let read = |handle: BlockHandle, block_type, compression| {
