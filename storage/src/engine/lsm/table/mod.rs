@@ -166,7 +166,13 @@ impl TableDirectory {
         // lsm-tree asserts some of what it reads from a table's metadata: a panic here is damage.
         let opened = catch_unwind(AssertUnwindSafe(open));
         let opened = opened.map_err(|_| Error::Damaged(format!("{} cannot be opened", path.display())))?;
-        let opened = opened.map_err(|error| table_error(error, &path, "opening"))?;
+        let opened = opened.map_err(|error| match error {
+            // A file that is too short, or whose trailer is wrong, makes lsm-tree seek before its start.
+            lsm_tree::Error::Io(source) if source.kind() == ErrorKind::InvalidInput => {
+                Error::Damaged(format!("opening {}: {source}", path.display()))
+            }
+            other => table_error(other, &path, "opening"),
+        })?;
         Ok(self.table(id, keyspace, checksum, Some(opened)))
     }
 

@@ -167,6 +167,8 @@ fn a_missing_table_fails_reads_of_its_keys_only() {
     flush(&engine, 0..ROWS, 1, 4);
     let file = flush(&engine, 100..200, 2, 4);
     drop(engine);
+    std::fs::write(&file, []).unwrap();
+    assert!(matches!(LsmEngine::open(&path, &SETTINGS), Err(Error::Damaged(_))), "an empty file is damage too");
     std::fs::remove_file(file).unwrap();
     assert!(matches!(LsmEngine::open(&path, &SETTINGS), Err(Error::Damaged(_))));
 
