@@ -62,7 +62,7 @@ pub(in crate::engine) struct DeadSpanEditor<'a> {
     seeds: Vec<Vec<u8>>,
     /// The seeds that were picked by chance.
     samples: Vec<Vec<u8>>,
-    /// Keys that no span covers or borders, around the last deletion that was looked up: the start and the end, both excluded.
+    /// Keys that no span covers or borders, around the last key that was looked up: the start and the end, both excluded.
     clear: (InlineDataKey, InlineDataKey),
 }
 
@@ -128,9 +128,7 @@ impl<'a> DeadSpanEditor<'a> {
 
     /// Announces one write to Data, before it is visible.
     pub(in crate::engine) fn before_write(&mut self, key: &[u8], value: Option<&[u8]>) {
-        // The keys of a batch mostly ascend, and an editor only shrinks spans until it finishes.
-        let (start, end) = &self.clear;
-        let is_clear = **start < *key && *key < **end && !is_successor(key, end);
+        let is_clear = self.is_clear(key);
         let is_covered = !is_clear && self.spans.map.read().covering(key).is_some();
         if is_covered {
             if value.is_none() || planted("dead-span-uncut") {
@@ -142,6 +140,27 @@ impl<'a> DeadSpanEditor<'a> {
             self.before_load(&gap.unwrap_or_else(|| Span::point(key)));
             invariant!(self.spans.map.read().covering(key).is_none(), "a dead span hides a new value");
         }
+        self.seed_if_deletion(key, value, is_clear);
+    }
+
+    /// Like [`DeadSpanEditor::before_write`], for one of many ascending keys. These search the spans once for each gap between two.
+    pub(in crate::engine) fn before_ascending_write(&mut self, key: &[u8], value: &[u8]) {
+        if self.is_clear(key) {
+            return self.seed_if_deletion(key, Some(value), true);
+        }
+        if self.spans.map.read().covering(key).is_none() {
+            self.is_adjacent_to_span(key);
+        }
+        self.before_write(key, Some(value));
+    }
+
+    /// Whether `key` is known to be neither in a span nor next to one. An editor only shrinks spans until it finishes.
+    fn is_clear(&self, key: &[u8]) -> bool {
+        let (start, end) = &self.clear;
+        **start < *key && *key < **end && !is_successor(key, end)
+    }
+
+    fn seed_if_deletion(&mut self, key: &[u8], value: Option<&[u8]>, is_clear: bool) {
         if deletion_id(value).is_none() {
             return;
         }

@@ -96,7 +96,7 @@ impl LsmEngine {
             if *keyspace == Keyspace::Data {
                 for (key, value) in block.pairs() {
                     self.recall.update(key, Some(value), batch);
-                    editor.before_write(key, Some(value));
+                    editor.before_ascending_write(key, value);
                 }
             }
             active.write_block(*keyspace, block, batch, &writer.views);
