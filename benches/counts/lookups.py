@@ -116,10 +116,11 @@ def both_protocols(name: str, sql: str, size: int, draw: Callable[[int], list[in
     yield Case(f"{name}_prepared", warm_up, [execute(name, draw(size)) for _ in range(runs)], total, total)
 
 
-def cases() -> tuple[bytes, list[Case]]:
-    """A statement that fills the cache of blocks, and the cases that follow it."""
+def cases() -> tuple[list[bytes], list[Case]]:
+    """The statements that fill the cache of blocks, and the cases that follow them."""
     items = Items()
-    fill_cache = as_text(is_in("code", WARM_UP_ROWS), items.codes(WARM_UP_ROWS))
+    # One list of them all would be answered by a scan, whose blocks the cache does not take.
+    fill_cache = [as_text(is_in("code", 100), items.codes(100)) for _ in range(WARM_UP_ROWS // 100)]
     found = list(both_protocols("lone_key", f"{SELECT} id = $1", 1, items.keys))
     for size in SIZES:
         found += both_protocols(f"keys_{size}", is_in("id", size), size, items.keys)

@@ -229,7 +229,8 @@ def count_scans(cluster: Cluster, folder: Path) -> Iterator[Count]:
 def run_lookups(session: Connection, pattern: str) -> Iterator[lookups.Case]:
     """Warms up each case that matches, and then yields it."""
     fill_cache, cases = lookups.cases()
-    rows(session.exchange(fill_cache))
+    for statement in fill_cache:
+        rows(session.exchange(statement))
     for case in cases:
         if re.search(pattern, case.name):
             for messages in case.warm_up:
