@@ -1,4 +1,4 @@
-//! The blocks, or the segments, that scans have recently missed in a cache.
+//! The blocks, segments or keys that reads have recently missed in a cache.
 //!
 //! A full block cache keeps a new block only if it is used again while it is in the newest fifth of the cache, or within 5,000 evictions
 //! after that. A longer scan would never be kept, even if the other blocks belong to tables that are gone. So a block that a scan misses

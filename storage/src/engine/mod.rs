@@ -151,6 +151,12 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
         None
     }
 
+    /// Notes that a key was not [cached](Engine::cached), and returns whether that has happened recently. Such a key is worth an
+    /// [`Engine::get`], which caches it.
+    fn note_cache_miss(&self, _key: &[u8]) -> bool {
+        false
+    }
+
     /// The pairs of `span`, ascending, as of now.
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a>;
 

@@ -155,16 +155,12 @@ impl<'a> MvccReader<'a> {
         } else if keys.clone().is_sorted_by(|key, next| key < next)
             && let Some((first, last)) = keys.clone().next().zip(keys.clone().last())
         {
-            KeySource::Ascending(Box::new(self.sorted_lookup(first, last)))
+            let span = Span::new(first, Span::point(last).end);
+            KeySource::Ascending(Box::new(SortedLookup::with_row_cache(self.engine, span, 0)))
         } else {
             KeySource::ReadAhead(Box::new(self.read_ahead(keys)))
         };
         KeyReader { versions: self, at, source }
-    }
-
-    fn sorted_lookup(&self, first: &[u8], last: &[u8]) -> SortedLookup<'a> {
-        let span = Span::new(first, Span::point(last).end);
-        SortedLookup::with_row_cache(self.engine, span, 0)
     }
 
     /// Whether an intent may stand for the newest version of `key`. Intents must be read before Data, so no cursor can serve it.
@@ -180,7 +176,8 @@ impl<'a> MvccReader<'a> {
         let mut missing = Vec::new();
         for (place, key) in keys.enumerate() {
             let cached = self.engine.cached(key);
-            if cached.is_none() && !self.may_have_intent(key) {
+            // A key that was missed before is read singly in its turn, and so enters the cache.
+            if cached.is_none() && !self.may_have_intent(key) && !self.engine.note_cache_miss(key) {
                 missing.push((0, key, place));
             }
             let start = ahead.keys.len();
@@ -191,7 +188,8 @@ impl<'a> MvccReader<'a> {
         // The cursor reads the others.
         sort_keys(&mut missing);
         let Some(((_, first, _), (_, last, _))) = missing.first().zip(missing.last()) else { return ahead };
-        let mut lookup = self.sorted_lookup(first, last);
+        let view = self.engine.view();
+        let mut lookup = SortedLookup::new(view.as_ref(), Keyspace::Data, Span::new(*first, Span::point(last).end));
         let mut bytes = 0;
         for (_, key, place) in missing {
             // A key that fails does so again in its turn, if the reply has room for it.

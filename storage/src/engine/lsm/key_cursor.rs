@@ -76,6 +76,8 @@ impl KeyCursor for LayersKeyCursor {
 struct MemtableLookup {
     block_runs: Vec<BlockRunLookup>,
     list: MemtableIter,
+    /// Whether the skip list has a key of the span. If not, no key need miss the processor's cache in its filter.
+    has_listed_keys: bool,
     /// The number of entries that were read ahead last, and the lookups that they have answered.
     read_ahead: usize,
     answered: usize,
@@ -86,7 +88,15 @@ struct MemtableLookup {
 impl MemtableLookup {
     fn new(memtable: &Arc<Memtable>, keyspace: Keyspace, span: &Span, batch: u64) -> MemtableLookup {
         let (block_runs, list) = memtable.lookup_inputs(keyspace, span, batch);
-        MemtableLookup { block_runs, list, read_ahead: 0, answered: 0, single_searches: FIRST_SINGLE_SEARCHES }
+        let has_listed_keys = memtable.lists_key_in(keyspace, span);
+        MemtableLookup {
+            block_runs,
+            list,
+            has_listed_keys,
+            read_ahead: 0,
+            answered: 0,
+            single_searches: FIRST_SINGLE_SEARCHES,
+        }
     }
 
     /// As [`Memtable::get`].
@@ -94,7 +104,7 @@ impl MemtableLookup {
     fn get(&mut self, memtable: &Memtable, keyspace: Keyspace, key: &[u8], hash: u64, batch: u64) -> LookupResult {
         let in_blocks = self.block_runs.iter_mut().filter_map(|run| run.get(key, batch));
         let in_block = in_blocks.max_by_key(|written| written.batch);
-        if !memtable.may_list(keyspace, hash) {
+        if !self.has_listed_keys || !memtable.may_list(keyspace, hash) {
             return LookupResult::Nothing.or_in_block(in_block);
         }
         let since = in_block.as_ref().map_or(0, |written| written.batch);

@@ -302,6 +302,12 @@ impl Memtable {
         listed.or_in_block(in_block)
     }
 
+    /// Whether the skip list has a key of `span`.
+    pub(super) fn lists_key_in(&self, keyspace: Keyspace, span: &Span) -> bool {
+        let first = self.maps[keyspace as usize].lower_bound(Bound::Included(span.start.as_slice()));
+        first.is_some_and(|entry| entry.key()[..] < *span.end)
+    }
+
     /// Whether the skip list may have the key with this [`table::hash`].
     #[inline]
     pub(super) fn may_list(&self, keyspace: Keyspace, hash: u64) -> bool {

@@ -90,6 +90,7 @@ use self::version::{LiveTable, Version};
 use self::views::{OpenView, OpenViews};
 use self::write::WriterState;
 use super::dead_spans::DeadSpans;
+use super::misses::RecentMisses;
 use super::row_cache::RowCache;
 use super::segment::{SegmentCache, SegmentOrigin};
 use super::{
@@ -112,6 +113,9 @@ use std::sync::{Arc, OnceLock, PoisonError};
 const MANIFEST: &str = "manifest";
 /// The level of a new table until it is installed, when the other tables determine its real level.
 const UNASSIGNED_LEVEL: u8 = u8::MAX;
+/// One missed key is remembered for so many bytes of the cache. Longer sweeps overwrite their own notes, and so stay out of it.
+const CACHE_BYTES_PER_MISSED_KEY: u64 = 2 << 10;
+const MAX_MISSED_KEYS: u64 = 1 << 20;
 
 /// Thresholds in bytes. They affect when work happens, never the results of reads; tests make them small.
 #[derive(Clone, Copy, Debug)]
@@ -166,6 +170,8 @@ pub struct LsmEngine {
     views: Arc<OpenViews>,
     /// A cache of the newest values of the data keyspace.
     recall: Arc<RowCache>,
+    /// The keys that requests for many have recently missed in it.
+    missed_keys: RecentMisses,
     segments: Arc<SegmentCache>,
     dead_spans: DeadSpans,
     /// Held for one batch.
@@ -244,6 +250,7 @@ impl LsmEngine {
             views: Arc::default(),
             segments: Arc::new(SegmentCache::borrowing_from(recall.clone())),
             recall,
+            missed_keys: RecentMisses::new((cache_bytes / CACHE_BYTES_PER_MISSED_KEY).min(MAX_MISSED_KEYS) as usize),
             dead_spans: DeadSpans::new(sizes.dead_entries, span_bytes, dead_spans::load(path, batch)),
             writer: Mutex::default(),
             flushing: Mutex::default(),
@@ -410,6 +417,10 @@ impl Engine for LsmEngine {
 
     fn cached(&self, key: &[u8]) -> Option<Option<Bytes>> {
         self.recall.get(key, self.visible.load(Ordering::Acquire))
+    }
+
+    fn note_cache_miss(&self, key: &[u8]) -> bool {
+        self.missed_keys.record_and_check_repeat(table::hash(key))
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {

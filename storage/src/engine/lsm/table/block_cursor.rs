@@ -46,7 +46,13 @@ impl BlockCursor {
         if !self.enter_part(table, part_number)? {
             return Ok(false);
         }
-        self.enter_block(count_below(&self.index, key)?)
+        let index = index_reader(&self.index)?;
+        let number = if file.has_partitioned_index {
+            index.count_below(key)
+        } else {
+            index.count_below_by_heads(&file.index_heads, key)
+        };
+        self.enter_block(number.ok_or_else(malformed_block_error)?)
     }
 
     /// Moves to the last block of the table.

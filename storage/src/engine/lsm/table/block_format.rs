@@ -24,6 +24,9 @@ use std::ops::Range;
 
 const END_OF_ENTRIES_MARKER: u8 = 0xff;
 const TRAILER_BYTES: usize = 31;
+/// Enough for an entry's type, a batch of up to eight bytes, two short lengths and a word of its key.
+const ENTRY_WINDOW_BYTES: usize = 24;
+const VARINT_CONTINUATION_BITS: u64 = 0x8080_8080_8080_8080;
 /// The varints between the first byte of a restart and the length of its key.
 const DATA_VARINTS_BEFORE_KEY: usize = 1;
 const INDEX_VARINTS_BEFORE_KEY: usize = 3;
@@ -102,7 +105,11 @@ impl BlockReader {
         let mut result = SeekResult { restart_key: None, entry: KeyEntry::Missing };
         let mut common = common_prefix_bytes(earlier, key);
         let mut has_searched_restarts = false;
-        while !self.is_at_end(block) {
+        loop {
+            self.skip_short_entries_below(block, key, common);
+            if self.is_at_end(block) {
+                break;
+            }
             if self.is_at_restart() && !has_searched_restarts {
                 has_searched_restarts = true;
                 self.skip_restarts_below(block, key)?;
@@ -125,6 +132,44 @@ impl BlockReader {
             *self = behind;
         }
         Some(result)
+    }
+
+    /// The fast part of a seek. It passes entries up to the next restart while their lengths are short, and one word shows that they
+    /// are below `key`. That has `common` bytes in common with an earlier key since the last restart.
+    #[inline(always)]
+    fn skip_short_entries_below(&mut self, block: &[u8], key: &[u8], common: usize) {
+        if self.is_at_restart() {
+            return;
+        }
+        let wanted = u64::from_be_bytes(padded(&key[common..]));
+        // The trailer follows the last entry, so every entry has such a window.
+        while !self.is_at_restart()
+            && let Some(window) = block.get(self.at..).and_then(<[u8]>::first_chunk::<ENTRY_WINDOW_BYTES>)
+        {
+            let [kind, batch @ ..] = window;
+            let batch_ends = !u64::from_le_bytes(padded(batch)) & VARINT_CONTINUATION_BITS;
+            let fields = &window[2 + (batch_ends.trailing_zeros() / 8) as usize..];
+            let shared = usize::from(fields[0]);
+            let suffix_bytes = usize::from(fields[1]);
+            // The word may reach beyond the suffix, which only makes it greater.
+            let is_below = shared > common || shared == common && u64::from_be_bytes(padded(&fields[2..])) < wanted;
+            if *kind > 2 || batch_ends == 0 || (shared | suffix_bytes) >= 0x80 || !is_below {
+                return;
+            }
+            let mut at = self.at + (ENTRY_WINDOW_BYTES - fields.len()) + 2 + suffix_bytes;
+            if *kind == 0 {
+                at += match block.get(at..).and_then(<[u8]>::first_chunk) {
+                    Some(&[low @ ..0x80, _]) => 1 + usize::from(low),
+                    Some(&[low, high @ ..0x80]) => 2 + usize::from(low & 0x7f) + (usize::from(high) << 7),
+                    _ => return,
+                };
+            }
+            if at >= block.len() {
+                return;
+            }
+            self.at = at;
+            self.until_restart -= 1;
+        }
     }
 
     /// Moves to the last restart below `key`, if that lies ahead.
@@ -235,7 +280,7 @@ impl<'a> RestartPoints<'a> {
 
     /// The number of restarts of a data block whose keys are below `key`.
     pub fn count_below(&self, key: &[u8]) -> Option<usize> {
-        self.search::<DATA_VARINTS_BEFORE_KEY>(key)
+        self.search::<DATA_VARINTS_BEFORE_KEY>(0..self.count, key)
     }
 
     #[inline(always)]
@@ -246,9 +291,8 @@ impl<'a> RestartPoints<'a> {
         }
     }
 
-    fn search<const VARINTS_BEFORE_KEY: usize>(&self, key: &[u8]) -> Option<usize> {
-        let mut low = 0;
-        let mut high = self.count;
+    fn search<const VARINTS_BEFORE_KEY: usize>(&self, numbers: Range<usize>, key: &[u8]) -> Option<usize> {
+        let Range { start: mut low, end: mut high } = numbers;
         while low < high {
             let middle = low.midpoint(high);
             let mut at = self.offset(middle)? + 1;
@@ -283,7 +327,23 @@ impl<'a> IndexReader<'a> {
 
     /// The number of blocks that end before `key`.
     pub fn count_below(&self, key: &[u8]) -> Option<usize> {
-        self.0.search::<INDEX_VARINTS_BEFORE_KEY>(key)
+        self.0.search::<INDEX_VARINTS_BEFORE_KEY>(0..self.count(), key)
+    }
+
+    /// The first bytes of each entry's key, as numbers that never descend.
+    pub fn heads(&self) -> Option<Box<[u128]>> {
+        (0..self.count()).map(|number| Some(head_of(&self.0.block[self.entry(number)?.last_key]))).collect()
+    }
+
+    /// As [`IndexReader::count_below`], given its `heads`. Only entries with the head of `key` are parsed.
+    pub fn count_below_by_heads(&self, heads: &[u128], key: &[u8]) -> Option<usize> {
+        let wanted = head_of(key);
+        let first = heads.partition_point(|head| *head < wanted);
+        if heads.get(first) != Some(&wanted) {
+            return Some(first);
+        }
+        let end = first + heads[first..].partition_point(|head| *head == wanted);
+        self.0.search::<INDEX_VARINTS_BEFORE_KEY>(first..end, key)
     }
 
     #[inline]
@@ -296,6 +356,20 @@ impl<'a> IndexReader<'a> {
         let last_key = field(block, &mut at)?;
         (at < block.len()).then(|| IndexEntry { last_key, handle: BlockHandle::new(BlockOffset(offset), size) })
     }
+}
+
+fn head_of(key: &[u8]) -> u128 {
+    u128::from_be_bytes(padded(key))
+}
+
+/// The first bytes, followed by zeros if there are too few.
+#[inline(always)]
+fn padded<const BYTES: usize>(bytes: &[u8]) -> [u8; BYTES] {
+    bytes.first_chunk().copied().unwrap_or_else(|| {
+        let mut padded = [0; BYTES];
+        padded[..bytes.len()].copy_from_slice(bytes);
+        padded
+    })
 }
 
 #[inline]

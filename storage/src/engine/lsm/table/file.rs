@@ -2,7 +2,7 @@
 //!
 //! lsm-tree opens the file and parses its metadata. Its own table is dropped then, since it does not lend its index.
 
-use super::{TREE_ID, check_block_type};
+use super::{TREE_ID, check_block_type, index_reader, malformed_block_error};
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
 use lsm_tree::table::{Block, BlockHandle};
@@ -23,6 +23,8 @@ pub(in crate::engine::lsm) struct TableFile {
     pub index_compression: CompressionType,
     /// The index, or its top level if it is partitioned.
     pub top_index: Bytes,
+    /// The first bytes of each key of an index that is not partitioned. A search among them costs a tenth of one in the index.
+    pub index_heads: Box<[u128]>,
     pub has_partitioned_index: bool,
     pub filter: TableFilter,
 }
@@ -62,6 +64,9 @@ impl TableFile {
             (None, Some(whole)) => TableFilter::Whole(read(whole, BlockType::Filter, CompressionType::None)?),
             (None, None) => TableFilter::None,
         };
+        let top_index = read_index(table.regions.tli)?;
+        let has_partitioned_index = table.regions.index.is_some();
+        let index_heads = if has_partitioned_index { Some(Box::default()) } else { index_reader(&top_index)?.heads() };
         Ok(TableFile {
             entries: metadata.item_count,
             deletions: table.tombstone_count(),
@@ -69,8 +74,9 @@ impl TableFile {
             data_bytes: metadata.file_size,
             data_compression: metadata.data_block_compression,
             index_compression: metadata.index_block_compression,
-            top_index: read_index(table.regions.tli)?,
-            has_partitioned_index: table.regions.index.is_some(),
+            top_index,
+            index_heads: index_heads.ok_or_else(malformed_block_error)?,
+            has_partitioned_index,
             filter,
         })
     }
@@ -81,6 +87,6 @@ impl TableFile {
             TableFilter::None => 0,
             TableFilter::Whole(bytes) | TableFilter::Partitioned(bytes) => bytes.len(),
         };
-        (filter + self.top_index.len()) as u64
+        (filter + self.top_index.len() + size_of_val(&*self.index_heads)) as u64
     }
 }

@@ -13,9 +13,13 @@ type Entries = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
 const BATCH: u64 = 300;
 
 fn data_block(entries: &Entries, restart_interval: u8) -> Vec<u8> {
+    data_block_of_batch(entries, restart_interval, BATCH)
+}
+
+fn data_block_of_batch(entries: &Entries, restart_interval: u8, batch: u64) -> Vec<u8> {
     let entry = |(key, value): (&Vec<u8>, &Option<Vec<u8>>)| match value {
-        Some(value) => InternalValue::from_components(key.clone(), value.clone(), BATCH, ValueType::Value),
-        None => InternalValue::new_tombstone(key.clone(), BATCH),
+        Some(value) => InternalValue::from_components(key.clone(), value.clone(), batch, ValueType::Value),
+        None => InternalValue::new_tombstone(key.clone(), batch),
     };
     DataBlock::encode_into_vec(&Vec::from_iter(entries.iter().map(entry)), restart_interval, 0.0).unwrap()
 }
@@ -79,6 +83,16 @@ fn lsm_tree_writes_the_layout_that_is_parsed() {
 }
 
 #[test]
+fn a_seek_passes_values_of_any_length() {
+    let lengths = [1, 127, 128, 16_383, 16_384, 0, 3];
+    let entries: Entries = (0..).zip(lengths).map(|(key, bytes)| (vec![9, key], Some(vec![key; bytes]))).collect();
+    let block = data_block(&entries, 16);
+    for (key, value) in entries {
+        assert_eq!(seek_all(&block, [key.clone()].into_iter()), Some([(key, value)].into()));
+    }
+}
+
+#[test]
 fn blocks_beyond_64_kib_have_longer_offsets() {
     let entries: Entries = (0..9_000_u32).map(|n| (n.to_be_bytes().into(), Some(vec![n as u8; 9]))).collect();
     assert_eq!(seek_all(&data_block(&entries, 16), entries.keys().cloned()).unwrap(), entries);
@@ -110,7 +124,8 @@ fn no_changed_byte_makes_the_parser_panic_or_loop() {
 
 /// Keys of two letters, so that they share long prefixes, and many are prefixes of others.
 fn key() -> impl Strategy<Value = Vec<u8>> {
-    (0..3_usize, vec(0_u8..2, 1..7)).prop_map(|(words, end)| [vec![1; 7 * words], end].concat())
+    let prefix_bytes = proptest::sample::select(vec![0, 7, 14, 140]);
+    (prefix_bytes, vec(0_u8..2, 1..7)).prop_map(|(bytes, end)| [vec![1; bytes], end].concat())
 }
 
 proptest! {
@@ -119,8 +134,9 @@ proptest! {
         entries in btree_map(key(), proptest::option::of(vec(any::<u8>(), 0..150)), 1..80),
         keys in btree_set(key(), 1..60),
         restart_interval in 1_u8..18,
+        batch_bits in 0..64,
     ) {
-        let block = data_block(&entries, restart_interval);
+        let block = data_block_of_batch(&entries, restart_interval, 1_u64 << batch_bits);
         let mut expected = entries.clone();
         expected.retain(|key, _| keys.contains(key));
         prop_assert_eq!(seek_all(&block, keys.iter().cloned()), Some(expected));
@@ -137,6 +153,7 @@ proptest! {
             prop_assert_eq!(next_key, entries.keys().find(|next| *next >= key));
 
             let number = reader.count_below(key).unwrap();
+            prop_assert_eq!(reader.count_below_by_heads(&reader.heads().unwrap(), key), Some(number));
             let listed = reader.entry(number).map(|entry| (&index[entry.last_key], *entry.handle.offset()));
             prop_assert_eq!(listed, next_key.map(|next| (&next[..], 200 * number as u64)));
         }

@@ -180,3 +180,12 @@ fn a_load_does_not_fill_the_row_cache_with_absent_keys() {
     assert_eq!(engine.cached(&key(1)).flatten().as_deref(), Some(&[1; 12][..]));
     assert!(is_cached_by_a_lookup(5_000));
 }
+
+#[test]
+fn a_key_is_worth_caching_from_its_second_miss() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(&directory, 64 << 20);
+    let repeated = || (0..1_000).filter(|number| engine.note_cache_miss(&key(*number))).count();
+    assert_eq!(repeated(), 0);
+    assert!(repeated() > 900);
+}
