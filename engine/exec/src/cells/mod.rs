@@ -17,7 +17,7 @@
 //! | `reshape.rs` | training; splitting, repairing and dissolving cells |
 //! | `worker.rs` | takes notes from the queue |
 //! | `scheduler.rs` | counts notes, and starts the worker |
-//! | `walk.rs` | the candidates of a search |
+//! | `walk.rs`, `score_heap.rs` | the candidates of a search, and their queue |
 //! | `verify.rs` | homes against cells, for CHECK TABLE |
 //!
 //! Invariant: a row's sketch is that of its last note, or without notes that of its home.
@@ -33,6 +33,7 @@ mod directory;
 mod format;
 mod reshape;
 mod scheduler;
+mod score_heap;
 #[cfg(test)]
 mod tests;
 mod verify;

@@ -7,6 +7,7 @@
 
 use super::centroids::Centroids;
 use super::format::{VectorCodeList, VectorKeyKind};
+use super::score_heap::MinScoreHeap;
 use super::{VectorIndexLayout, VectorIndexes};
 use ahash::{HashMap, HashSet};
 use bytes::Bytes;
@@ -16,8 +17,6 @@ use quorate_txn::{Page, Scan, Transaction, TxnId};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 use quorate_vector::IndexSearchQuery;
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 /// With more notes than this, and more than one for so many homes, the exact scan is no slower.
@@ -35,36 +34,6 @@ pub struct SearchCounts {
     pub cells: u64,
     pub entries: u64,
     pub notes: u64,
-}
-
-/// Numbers by ascending score. Both share a word, so that a comparison is one instruction.
-#[derive(Debug, Default)]
-struct MinScoreHeap(BinaryHeap<Reverse<u64>>);
-
-impl MinScoreHeap {
-    /// The bits of a score, which order as it does.
-    fn ordered_score_bits(score: f32) -> u64 {
-        let bits = (score + 0.0).to_bits();
-        u64::from(if bits >> 31 == 0 { bits | (1 << 31) } else { !bits })
-    }
-
-    /// Adds the numbers from `first` on, with these scores.
-    fn extend(&mut self, first: usize, scores: &[f32]) {
-        self.0.extend(
-            scores
-                .iter()
-                .zip(first as u64..)
-                .map(|(score, at)| Reverse((MinScoreHeap::ordered_score_bits(*score) << 32) | at)),
-        );
-    }
-
-    /// The number with the least score, unless that is above `most`. A NaN is above all.
-    fn pop(&mut self, most: f32) -> Option<usize> {
-        self.0
-            .peek()
-            .filter(|Reverse(least)| most.is_nan() || least >> 32 <= MinScoreHeap::ordered_score_bits(most))?;
-        self.0.pop().map(|Reverse(least)| least as u32 as usize)
-    }
 }
 
 /// A base or the additions of a tail.
@@ -172,12 +141,12 @@ impl VectorSearch {
         noted.sort_unstable_by_key(|(key, _)| *key);
         let bounds: Vec<f32>;
         (view.noted, bounds) = noted.into_iter().map(|(key, bound)| (key.clone(), bound)).unzip();
-        view.candidates.extend(0, &bounds);
+        view.candidates.extend(&bounds);
         view.numbered = bounds.len();
         view.centroids = self.node.centroids(txn, space, &head).await?;
-        for (at, centroids) in view.centroids.sketches.chunks(CENTROIDS_PER_TIME_SLICE).enumerate() {
+        for centroids in view.centroids.sketches.chunks(CENTROIDS_PER_TIME_SLICE) {
             interrupt::spend_and_yield(space.interrupt_steps(centroids.len())).await?;
-            view.closed.extend(at * CENTROIDS_PER_TIME_SLICE, &self.target.centroid_scores(centroids));
+            view.closed.extend(&self.target.centroid_scores(centroids));
         }
         self.view = view;
         Ok(true)
@@ -195,7 +164,7 @@ impl VectorSearch {
             }
         }
         let (view, mut bounds) = (&mut self.view, Vec::new());
-        while cells > 0 && !view.closed.0.is_empty() {
+        while cells > 0 && view.closed.count() > 0 {
             let next = std::iter::from_fn(|| view.closed.pop(f32::NAN));
             let mut places: Vec<usize> = next.take(cells.min(CELLS_PER_READ)).collect();
             cells -= places.len();
@@ -212,7 +181,7 @@ impl VectorSearch {
                 let probe = self.target.quantize_for_cell(&view.centroids.sketches[at]);
                 for (entries, gone) in [(base, tail.gone), (tail.added, VectorCodeList::default())] {
                     probe.lower_bounds(entries.codes(), &mut bounds);
-                    view.candidates.extend(view.numbered, &bounds);
+                    view.candidates.extend(&bounds);
                     view.bytes += entries.bytes() + gone.bytes() + 8 * bounds.len() + size_of::<OpenedCodeList>();
                     view.opened.push(OpenedCodeList { first: view.numbered, entries, gone });
                     view.numbered += bounds.len();
@@ -237,7 +206,7 @@ impl VectorSearch {
 
     /// The cells that are not open.
     pub fn unopened_cell_count(&self) -> usize {
-        self.view.closed.0.len()
+        self.view.closed.count()
     }
 
     /// The rows in the index, or a few more.
@@ -247,7 +216,7 @@ impl VectorSearch {
 
     /// The memory that the walk holds.
     pub fn bytes(&self) -> usize {
-        self.view.bytes + 8 * self.unopened_cell_count() + 2 * size_of::<Bytes>() * self.taken.len()
+        self.view.bytes + 8 * self.view.centroids.numbers.len() + 2 * size_of::<Bytes>() * self.taken.len()
     }
 
     pub fn counts(&self) -> SearchCounts {
