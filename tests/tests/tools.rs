@@ -207,12 +207,12 @@ async fn an_index_build_shows_that_it_waits_for_writers() {
 async fn an_index_build_counts_its_rows() {
     let server = Server::start().await;
     let (builder, monitor) = (server.connect("root").await, server.connect("root").await);
-    // The rows fill two pages. The key of the last one takes until the build is cancelled.
+    // The columns that the index needs fill two pages. The key of the last row takes until the build is cancelled.
     let setup = "CREATE TABLE t (n int PRIMARY KEY, note text); INSERT INTO t SELECT generate_series(1, 6000), repeat('x', 1000); \
         CREATE FUNCTION slow(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN LOOP EXIT WHEN n < 6000; END LOOP; RETURN n; END'; \
         SET statement_timeout = '60s'";
     builder.batch_execute(setup).await.unwrap();
-    let (built, ()) = tokio::join!(builder.batch_execute("BEGIN; CREATE INDEX ON t (slow(n))"), async {
+    let (built, ()) = tokio::join!(builder.batch_execute("BEGIN; CREATE INDEX ON t (slow(n), length(note))"), async {
         let counted =
             "SELECT relid::regclass, command, tuples_done BETWEEN 1 AND 5999 FROM pg_stat_progress_create_index";
         await_lines(&monitor, counted, &["t|CREATE INDEX|t"]).await;
