@@ -1,7 +1,8 @@
 //! Reading versions from an engine.
 //!
 //! The many keys of one request share a cursor, which only moves forward. Keys that do not ascend are read ahead in their sorted
-//! order, and then answered in the caller's. Locks are taken before that, so they keep the caller's order too.
+//! order, and then answered in the caller's. Locks are taken before that, so they keep the caller's order too. Such a key
+//! enters the row cache at its second miss.
 
 use super::piece;
 use super::unresolved::UnresolvedAttempts;

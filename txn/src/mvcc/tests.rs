@@ -4,9 +4,9 @@ use super::*;
 use crate::record::Intent;
 use crate::{Attempt, TxnId};
 use proptest::prelude::*;
-use quorate_storage::engine::MemoryEngine;
+use quorate_storage::engine::{EngineSettings, LsmEngine, MemoryEngine};
 use quorate_storage::mutation::assert_bug_detected;
-use quorate_storage::{Engine, GuardCondition, Keyspace, Span, range};
+use quorate_storage::{Engine, GuardCondition, Keyspace, Op, Span, range};
 use std::collections::BTreeMap;
 
 /// (key, value or deletion), one transaction each; the n-th commits at ID 10 (n + 1).
@@ -354,4 +354,29 @@ fn a_committed_intent_may_delete_a_key_whose_tombstone_is_skipped() {
 fn planted_skips_are_noticed() {
     assert_bug_detected("aborted-tombstones-skipped", a_run_of_aborted_deletions_hides_no_row);
     assert_bug_detected("refresh-skips-deletions", a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones);
+}
+
+#[test]
+fn scattered_keys_enter_the_row_cache_at_their_second_read_and_follow_later_writes() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = LsmEngine::open(&directory.path().join("state"), &EngineSettings::default()).unwrap();
+    let keys = Vec::from_iter((0..100_u32).map(|number| (number * 37 % 100).to_be_bytes()));
+    let write = |round: usize| {
+        let value = encode_newest(id(round), Some(&[round as u8]));
+        let put = |key: &[u8; 4]| Op::Put { keyspace: Keyspace::Data, key: key.to_vec(), value: value.clone() };
+        engine.write(keys.iter().map(put).collect()).unwrap();
+        engine.persist().unwrap();
+    };
+    let read_and_count_cached = |round: usize| {
+        let mut reader = MvccReader::new(&engine, None).key_reader(keys.iter().map(|key| &key[..]), id(round));
+        for key in &keys {
+            assert_eq!(reader.version(key).unwrap().unwrap().value.unwrap()[..], [round as u8]);
+        }
+        keys.iter().filter(|key| engine.cached(&key[..]).is_some()).count()
+    };
+    write(0);
+    assert_eq!(read_and_count_cached(0), 0);
+    assert!(read_and_count_cached(0) > 90);
+    write(1);
+    assert!(read_and_count_cached(1) > 90);
 }

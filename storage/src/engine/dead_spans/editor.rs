@@ -149,7 +149,7 @@ impl<'a> DeadSpanEditor<'a> {
             return self.seed_if_deletion(key, Some(value), true);
         }
         if self.spans.map.read().covering(key).is_none() {
-            self.is_adjacent_to_span(key);
+            self.remember_gap_around(key);
         }
         self.before_write(key, Some(value));
     }
@@ -174,13 +174,19 @@ impl<'a> DeadSpanEditor<'a> {
 
     /// Whether an uncovered key is the next one before or after a span. Remembers the keys between those two.
     fn is_adjacent_to_span(&mut self, key: &[u8]) -> bool {
+        self.remember_gap_around(key);
+        let (start, end) = &self.clear;
+        **start == *key || is_successor(key, end)
+    }
+
+    /// Notes the keys between the two spans around an uncovered key as clear.
+    fn remember_gap_around(&mut self, key: &[u8]) {
         let map = self.spans.map.read();
         let (before, after) = map.neighbours(key);
         self.clear = (
             InlineDataKey::from_slice(before.unwrap_or_default()),
             InlineDataKey::from_slice(after.unwrap_or(&[u8::MAX])),
         );
-        before == Some(key) || after.is_some_and(|start| is_successor(key, start))
     }
 
     /// The keys from a covered one up to the next entry, or to the end of its span. No scan gains by skipping them.

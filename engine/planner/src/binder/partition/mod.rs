@@ -29,7 +29,7 @@ use std::sync::Arc;
 pub(super) use alter::extend_index_to_partitions;
 
 /// A text with more literals is planned as it was written. As parameters they would exclude no partition from the plan, and the
-/// gate of each would repeat them all.
+/// gate of each would repeat them all. Only long lists exceed it, since it equals `MAX_LITERALS` in the lexer's `fingerprint.rs`.
 const MAX_LITERALS_AS_PARAMETERS: usize = 100;
 
 /// Runs `bind` outside of any statement, for SQL that the catalog keeps with a table.

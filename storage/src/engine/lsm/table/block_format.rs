@@ -148,6 +148,7 @@ impl BlockReader {
         {
             let [kind, batch @ ..] = window;
             let batch_ends = !u64::from_le_bytes(padded(batch)) & VARINT_CONTINUATION_BITS;
+            // The type and the batch take ten bytes at most here, also if the batch has not ended within its word.
             let fields = &window[2 + (batch_ends.trailing_zeros() / 8) as usize..];
             let shared = usize::from(fields[0]);
             let suffix_bytes = usize::from(fields[1]);
