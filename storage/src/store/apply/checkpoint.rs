@@ -13,7 +13,7 @@
 //! node that crashes often would never make one. A store that is short of disk space does not wait to be quiet.
 //!
 //! A store that is not quiet still flushes once its large entries have ended, so that a close has little left to write. They have
-//! ended after a second without one, or after many small ones. These *early* flushes are rationed, since each makes small tables.
+//! ended after three seconds without one, or after many small ones. These *early* flushes are rationed, since each makes small tables.
 //!
 //! Invariant: the log is never truncated beyond what the engine holds durably.
 
@@ -40,8 +40,9 @@ const SHORT_OF_SPACE_CHECKPOINT_TICKS: u64 = 5;
 const ENTRY_OVERHEAD_BYTES: u64 = 64;
 /// An entry of this size belongs to a large commit.
 const MIN_LARGE_ENTRY_BYTES: usize = 128 << 10;
-/// Large entries have ended after so many ticks, or so many small entries.
-const LARGE_ENTRIES_PAUSE_TICKS: u64 = 10;
+/// Large entries have ended after so many ticks, or so many small entries. The first readers of a load find it faster in memory,
+/// so it stays there as long as in a quiet store.
+const LARGE_ENTRIES_PAUSE_TICKS: u64 = QUIET_BYTES_AND_TICKS.1;
 const LARGE_ENTRIES_PAUSE_ENTRIES: u64 = 256;
 /// Two early flushes may follow each other, but on average they are so many ticks apart.
 const EARLY_FLUSH_INTERVAL_TICKS: u64 = 300;
@@ -287,11 +288,11 @@ mod tests {
 
     #[test]
     fn the_end_of_large_entries_starts_a_flush_but_not_a_flood_of_them() {
-        assert_eq!(early_checkpoints(|tick| tick <= 100, 0, 20 << 20), [110, 111]);
+        assert_eq!(early_checkpoints(|tick| tick <= 100, 0, 20 << 20), [130, 131]);
         assert_eq!(early_checkpoints(|tick| tick <= 100, 200, 20 << 20), [102, 103]);
         assert_eq!(early_checkpoints(|tick| tick <= 100, 200, 1 << 20), [0; 0]);
         assert_eq!(early_checkpoints(|_| false, 200, 20 << 20), [0; 0]);
-        assert_eq!(early_checkpoints(|tick| tick % 20 == 1, 0, 20 << 20).len(), 5 * usize::from(FLUSH_CHECKPOINTS));
+        assert_eq!(early_checkpoints(|tick| tick % 40 == 1, 0, 20 << 20).len(), 5 * usize::from(FLUSH_CHECKPOINTS));
     }
 
     #[test]
