@@ -23,7 +23,14 @@ impl AbbreviatedKeys {
     pub fn find(&self, block: &SortedBlock, key: &[u8]) -> Option<usize> {
         let wanted = abbreviate_key(key, self.prefix_bytes);
         let first = self.heads.partition_point(|head| *head < wanted);
-        let equal = self.heads[first..].partition_point(|head| *head == wanted);
+        // Mostly one head is equal. A search among all later ones would miss the CPU cache to learn that.
+        let is_shared = self.heads.get(first + 1) == Some(&wanted);
+        let later = &self.heads[first..];
+        let equal = if is_shared {
+            later.partition_point(|head| *head == wanted)
+        } else {
+            usize::from(later.first() == Some(&wanted))
+        };
         block.find_among(first..first + equal, key)
     }
 }
