@@ -11,7 +11,7 @@ Embedded statements are counted on their own thread, with their allocations, and
 its threads, with their share of a commit, and come from pgbench. The scans of `scans.py` are counted for each row, from table files and
 as the least of three runs after three that warm up; `after_updates` is the filtered sum with a tenth of the rows updated. `first_scan` is
 one filtered sum right after a start. The statements of `lookups.py` and `writes.py` are counted for each row too, from table files; a
-write is counted until the node is idle. Needs valgrind, psql and pgbench, and takes about six minutes.
+write is counted until the node is idle, without flushes and compactions. Needs valgrind, psql and pgbench, and takes about six minutes.
 """
 
 import argparse
@@ -40,6 +40,7 @@ from wire import Connection, rows
 RECORD = Path(__file__).with_name("record.txt")
 TOLERANCE = 1.05
 ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign"}
+TABLE_WRITER = "LsmEngine as quorate_storage::engine::Engine>::serve"
 PSQL = "psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1"
 PARTS = "embedded", "statements", "scans", "lookups", "writes"
 WARM_UP_SCANS = 3
@@ -113,6 +114,23 @@ def read_profile(path: Path) -> tuple[int, int]:
     calls = re.findall(r"^cfn=(\w+).*\ncalls=(\d+)", text, re.MULTILINE)
     (total,) = re.findall(r"^totals: (\d+)", text, re.MULTILINE)
     return int(total), sum(int(number) for name, number in calls if name in ALLOCATORS)
+
+
+def table_writing_instructions(path: Path) -> int:
+    """The instructions of the threads that flush and compact. A timer decides into which count those fall."""
+    total = 0
+    function = callee = ""
+    for line in path.read_text(errors="replace").splitlines():
+        if line.startswith("fn="):
+            function = line
+        elif line.startswith("cfn="):
+            callee = line
+        elif cost := re.fullmatch(r"[-+*\d]+ (\d+)", line):
+            # The cost after a call includes the callee's. Callgrind shows the function as its own callee once it is switched on anew.
+            if TABLE_WRITER in function and TABLE_WRITER not in callee:
+                total += int(cost[1])
+            callee = ""
+    return total
 
 
 def callgrind(out: Path) -> list[str]:
@@ -287,6 +305,7 @@ def count_writes(cluster: Cluster, folder: Path, pattern: str) -> Iterator[Count
             wait_until("the node is idle", server.is_idle, pause=0)
             instructions = server.instructions_during(case.name, partial(write, session, case))
             server.control("--instr=off")
+            instructions -= table_writing_instructions(folder / f"{case.name}.out")
             yield Count(case.name, instructions / case.rows_written)
 
 
