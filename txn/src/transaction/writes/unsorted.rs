@@ -26,7 +26,7 @@ pub(super) struct UnsortedWrites {
 /// The first write of a batch.
 #[derive(Clone, Copy, Debug)]
 struct BatchStart {
-    /// Its index in [`UnsortedWrites::writes`].
+    /// The index in [`UnsortedWrites::writes`].
     place: usize,
     position: u64,
     /// The base of all writes of the batch.

@@ -26,7 +26,8 @@ pub(super) struct UnreadChildDecoder<'a> {
 impl<'a> UnreadChildDecoder<'a> {
     /// `None` if the rows must be read: an index needs a further column, or keys do not tell the values, as for 1.0 and 1.00.
     pub fn of(link: &'a ForeignKeyLink, layout: &TableLayout) -> Option<UnreadChildDecoder<'a>> {
-        let (table, primary) = (&link.child, &layout.primary);
+        let table = &link.child;
+        let primary = &layout.primary;
         let is_known = |place: usize| {
             let is_in_key = link.child_columns.contains(&place) || primary.columns.iter().any(|key| key.place == place);
             is_in_key && round_trips_through_key(&table.columns[place].ty)
