@@ -3,7 +3,7 @@
 //! A transaction's lines are buffered until its end, so that a reconnect repeats no line. A cursor advances only past
 //! lines that have been flushed.
 
-use super::sql::OpenedTarget;
+use super::target::OpenedTarget;
 use super::{CommandContext, runtime};
 use crate::client::{
     Column, Connection, Connector, ErrorKind, LocalNode, Notice, ResultReceiver, Row, SqlError, TargetAddress, fetch,

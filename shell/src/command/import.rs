@@ -1,6 +1,6 @@
 //! `quorate import`: a database of SQLite, or its dump, into a directory or a server.
 
-use super::sql::OpenedTarget;
+use super::target::OpenedTarget;
 use super::units::pluralize;
 use super::{CommandContext, local, runtime};
 use crate::client::{Connection, Connector, SqlError, TargetAddress, fetch};

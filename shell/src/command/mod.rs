@@ -19,6 +19,7 @@ mod relay;
 mod signals;
 pub mod sql;
 pub mod start;
+mod target;
 mod units;
 pub mod version;
 mod web;

@@ -1,18 +1,14 @@
 //! `quorate sql`: the shell, on memory, a directory or a server.
 
-use super::local::SingleNode;
+use super::target::OpenedTarget;
 use super::{CommandContext, non_empty_env_var, runtime, units};
-use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector, TargetAddress};
+use crate::client::TargetAddress;
 use crate::exit::{ExitStatus, Failure};
 use crate::render::Format;
-use crate::repl::{
-    ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, detect_binary_file, history_file, interact,
-};
+use crate::repl::{ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, history_file, interact};
 use clap::Args;
 use quorate::sql::types::Encoding;
-use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Runtime;
 
@@ -24,9 +20,6 @@ Examples:
 
 /// Variables of libpq that make a server the target if none is given.
 const SERVER_ENV_VARS: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
-/// The only variables that apply when connecting to the node of a directory.
-const CREDENTIAL_ENV_VARS: [&str; 6] =
-    ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "PGSSLCERT", "PGSSLKEY", "HOME"];
 
 /// SQL shell: in memory, on a directory, or on a server.
 #[derive(Debug, Args)]
@@ -191,67 +184,4 @@ fn init_file() -> Option<PathBuf> {
     let config = non_empty_env_var("XDG_CONFIG_HOME").map(PathBuf::from);
     let config = config.or_else(|| Some(PathBuf::from(non_empty_env_var("HOME")?).join(".config")))?;
     Some(config.join("quorate/sqlrc"))
-}
-
-/// The error for a file that was given instead of a directory.
-fn not_a_directory_error(path: &Path) -> Failure {
-    let failure =
-        |what: &str| Failure::new(ExitStatus::Directory, format!("{} is no data directory: {what}", path.display()));
-    match detect_binary_file(path) {
-        Some(what) => failure(what),
-        None => failure("it is a file").with_hint("To run the statements of a file, name it with -f."),
-    }
-}
-
-/// A target that is open.
-pub(super) struct OpenedTarget {
-    pub(super) connector: Arc<dyn Connector>,
-    alone: Option<Arc<SingleNode>>,
-    greeting: String,
-}
-
-impl OpenedTarget {
-    /// Opens a target. A directory whose node runs is reached through that node.
-    pub(super) fn open(runtime: &Runtime, address: &TargetAddress) -> Result<OpenedTarget, Failure> {
-        match address {
-            TargetAddress::Memory => {
-                OpenedTarget::open_embedded(runtime, None, "data is in memory and is lost on exit".to_owned())
-            }
-            TargetAddress::Url(url) => OpenedTarget::connect_remote(url, &non_empty_env_var),
-            TargetAddress::Directory(path) if path.is_file() => Err(not_a_directory_error(path)),
-            TargetAddress::Directory(path) => match LocalNode::find(path) {
-                Some(place) => OpenedTarget::connect_to_local_node(&place),
-                None => OpenedTarget::open_embedded(runtime, Some(path), format!("data is kept in {}", path.display())),
-            },
-        }
-    }
-
-    fn open_embedded(runtime: &Runtime, directory: Option<&Path>, greeting: String) -> Result<OpenedTarget, Failure> {
-        let alone = runtime.block_on(SingleNode::open(directory)).map_err(|error| Failure::from_start_error(&error))?;
-        let alone = Arc::new(alone);
-        Ok(OpenedTarget { connector: Arc::new(LocalConnector::new(alone.clone())), alone: Some(alone), greeting })
-    }
-
-    /// Reaches the node that runs in a directory.
-    pub(super) fn connect_to_local_node(place: &LocalNode) -> Result<OpenedTarget, Failure> {
-        OpenedTarget::connect_remote(&place.url(), &|name| {
-            if CREDENTIAL_ENV_VARS.contains(&name) { non_empty_env_var(name) } else { None }
-        })
-    }
-
-    fn connect_remote(text: &str, environment: EnvReader<'_>) -> Result<OpenedTarget, Failure> {
-        let connector = RemoteConnector::parse(text, environment)
-            .map_err(|why| Failure::new(ExitStatus::Usage, format!("the connection string cannot be used: {why}")))?;
-        let connector = connector.with_password_prompt(io::stderr().is_terminal());
-        let greeting = format!("connected to {}", connector.describe());
-        Ok(OpenedTarget { connector: Arc::new(connector), alone: None, greeting })
-    }
-
-    /// Closes the database, if this process has opened it.
-    pub(super) fn close(self, runtime: &Runtime) -> Result<(), Failure> {
-        match &self.alone {
-            Some(alone) => runtime.block_on(alone.close()).map_err(|error| Failure::from_start_error(&error)),
-            None => Ok(()),
-        }
-    }
 }

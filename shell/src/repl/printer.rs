@@ -1,6 +1,9 @@
 //! Takes the results of one statement and writes them in the shell's style.
 
-use crate::client::{Column, Notice, ResultReceiver, Row};
+use super::copy::CopyData;
+use super::shell::Shell;
+use super::split::single_source_table;
+use crate::client::{Column, Notice, ResultReceiver, Row, SqlError};
 use crate::render::{Format, InsertRenderer, Palette, Renderer, ShownRowCount, Style, notice_text, renderer};
 use std::io::{self, Write};
 
@@ -58,5 +61,29 @@ impl ResultReceiver for Printer<'_> {
     fn notice(&mut self, notice: Notice) -> io::Result<()> {
         self.out.flush()?;
         io::stderr().write_all(notice_text(&notice, self.errors).as_bytes())
+    }
+}
+
+impl Shell {
+    /// Runs a statement into the output, without a footer; returns its tag and how much was shown.
+    pub(super) fn execute(
+        &mut self,
+        sql: &str,
+        vertical: bool,
+        copy: &mut CopyData<'_>,
+    ) -> Result<(Option<String>, Option<ShownRowCount>), SqlError> {
+        let (style, errors) = (self.style(vertical), self.message_palette());
+        let mut output = std::mem::replace(&mut self.output, super::output::Output::stdout());
+        let mut printer = Printer::new(style, errors, &mut output);
+        if style.format == Format::Insert {
+            printer.table = self.settings.insert_table.clone().or_else(|| single_source_table(sql));
+        }
+        let done = self.submit(sql, &mut printer, copy);
+        let outcome = (printer.tag.take(), printer.shown.take());
+        let flushed = output.flush();
+        self.output = output;
+        done?;
+        flushed.map_err(|error| SqlError::output_error(&error))?;
+        Ok(outcome)
     }
 }

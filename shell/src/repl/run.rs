@@ -2,27 +2,18 @@
 
 use super::copy::{CopyData, CopyOrigin};
 use super::foreign::with_foreign_dump_hint;
-use super::keyboard::InterruptListener;
+use super::hints::with_hints;
 use super::meta;
-use super::printer::Printer;
-use super::safety::{DestructiveEffect, destructive_effect};
 use super::script::{Script, ScriptItem};
 use super::shell::Shell;
-use super::split::{first_words, is_copy_in, single_source_table};
+use super::split::{first_words, is_copy_in};
 use super::waiting::WaitingIndicator;
-use super::{literal, qualify_with_pg_catalog};
-use crate::client::{ErrorKind, ExpectedInput, PromptStatus, ResultReceiver, RowCollector, SqlError, fetch};
+use crate::client::{ErrorKind, ExpectedInput, ResultReceiver, RowCollector, SqlError};
 use crate::exit::{ExitStatus, Failure};
-use crate::render::{Format, ShownRowCount};
+use crate::render::Format;
 use quorate::sql::types::Encoding;
-use std::fmt::Write as _;
-use std::io::Write;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 use tokio::time::Instant;
-
-/// Limit of the row count in a confirmation; beyond it the question says "more than".
-const MAX_COUNTED_ROWS: usize = 1_000_000;
 
 /// Why a script or a shell ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -159,33 +150,11 @@ impl Shell {
         self.session()?;
         if let Err(error) = self.run_to_completion(sql, out, copy) {
             self.note_failure(&error, sql);
-            return Err(SqlError { statement: Some(sql.to_owned()), ..with_invisible_char_hint(error, sql) });
+            return Err(SqlError { statement: Some(sql.to_owned()), ..with_hints(error, sql) });
         }
         self.unknown = false;
         self.note_change(sql);
         Ok(())
-    }
-
-    /// Runs a statement into the output, without a footer; returns its tag and how much was shown.
-    pub(super) fn execute(
-        &mut self,
-        sql: &str,
-        vertical: bool,
-        copy: &mut CopyData<'_>,
-    ) -> Result<(Option<String>, Option<ShownRowCount>), SqlError> {
-        let (style, errors) = (self.style(vertical), self.message_palette());
-        let mut output = std::mem::replace(&mut self.output, super::output::Output::stdout());
-        let mut printer = Printer::new(style, errors, &mut output);
-        if style.format == Format::Insert {
-            printer.table = self.settings.insert_table.clone().or_else(|| single_source_table(sql));
-        }
-        let done = self.submit(sql, &mut printer, copy);
-        let outcome = (printer.tag.take(), printer.shown.take());
-        let flushed = output.flush();
-        self.output = output;
-        done?;
-        flushed.map_err(|error| SqlError::output_error(&error))?;
-        Ok(outcome)
     }
 
     /// Runs the statement to its end. An interrupt cancels it, and a second one abandons it.
@@ -218,30 +187,6 @@ impl Shell {
         }
     }
 
-    /// Writes the footer of a result: row count, tag and time.
-    pub(super) fn write_footer(
-        &mut self,
-        tag: Option<String>,
-        shown: Option<ShownRowCount>,
-        vertical: bool,
-        took: Duration,
-    ) -> Result<(), SqlError> {
-        let style = self.style(vertical);
-        let mut text = match (&tag, shown) {
-            (_, Some(shown)) if style.format.is_human_readable() => rows_text(shown, style.format),
-            (Some(tag), None) if style.format.is_human_readable() && !self.options.quiet => tag.clone(),
-            _ => String::new(),
-        };
-        if self.settings.timing {
-            let space = if text.is_empty() { "" } else { " " };
-            write!(text, "{space}({})", duration_text(took)).unwrap_or_default();
-        }
-        if !self.options.interactive && style.format == Format::Table && shown.is_some() {
-            text.push('\n');
-        }
-        if text.is_empty() { Ok(()) } else { self.print_output(&text) }
-    }
-
     /// Updates the shell's view of the session after an error.
     fn note_failure(&mut self, error: &SqlError, sql: &str) {
         let [verb] = first_words::<1>(sql);
@@ -250,57 +195,6 @@ impl Shell {
         if error.sqlstate.as_deref() == Some("42P01") {
             self.schema().stale = true;
         }
-    }
-
-    fn note_change(&mut self, sql: &str) {
-        let [verb] = first_words::<1>(sql);
-        if matches!(verb.as_str(), "CREATE" | "ALTER" | "DROP" | "UNDROP" | "RESTORE" | "ROLLBACK" | "COMMIT" | "SET") {
-            self.schema().stale = true;
-        }
-    }
-
-    /// Whether the statement may run. An interactive user must confirm a destructive one.
-    pub(super) fn is_confirmed(&mut self, sql: &str) -> bool {
-        let asks = self.settings.safe && self.options.interactive && self.depth == 0;
-        let Some(danger) = asks.then(|| destructive_effect(sql)).flatten() else { return true };
-        let rows = self.count_affected_rows(&danger);
-        if rows.as_deref() == Some("0") {
-            return true;
-        }
-        self.flush();
-        let answer = InterruptListener::new(&self.runtime)
-            .and_then(|mut keyboard| keyboard.line(&danger.question(rows.as_deref())));
-        let is_yes = answer.is_ok_and(|answer| matches!(answer.trim(), "y" | "Y" | "yes"));
-        if !is_yes {
-            self.print_message("Nothing was done.");
-        }
-        is_yes
-    }
-
-    /// The number of rows that the statement would affect; `None` if counting them could have side effects.
-    fn count_affected_rows(&mut self, danger: &DestructiveEffect) -> Option<String> {
-        let table = danger.table()?;
-        if self.status() != PromptStatus::Idle {
-            // In a block the count would take part in the transaction, or fail it.
-            return None;
-        }
-        let runtime = self.runtime.clone();
-        let connection = self.session().ok()?;
-        // Reading a view, or a table with policies, would run code of its owner before the user has agreed to anything.
-        let plain = "SELECT 1 FROM pg_class WHERE relkind IN ('r', 'p') AND NOT row_security_active(oid) AND oid =";
-        let plain = qualify_with_pg_catalog(&format!("{plain} to_regclass({})", literal(table)));
-        runtime.block_on(fetch(connection.as_mut(), &plain)).ok()?.pop()?;
-        let sql = format!(
-            "SELECT pg_catalog.count(*) FROM (SELECT 1 FROM {table} LIMIT {}) AS counted",
-            MAX_COUNTED_ROWS + 1
-        );
-        let rows = runtime.block_on(fetch(connection.as_mut(), &sql)).ok()?;
-        let count: usize = rows.first()?.first()?.as_deref()?.parse().ok()?;
-        Some(if count > MAX_COUNTED_ROWS {
-            format!("(more than {}) ", with_thousands_separators(MAX_COUNTED_ROWS)).trim_end().to_owned()
-        } else {
-            with_thousands_separators(count)
-        })
     }
 }
 
@@ -328,72 +222,7 @@ pub(super) async fn interruptible<T>(
     done
 }
 
-/// Adds a hint if the statement has an invisible character. Text from web pages and word processors has such
-/// characters, which SQL reads as part of a word.
-fn with_invisible_char_hint(error: SqlError, sql: &str) -> SqlError {
-    let blamed =
-        error.span.and_then(|(start, _)| sql.get(start..)?.split_ascii_whitespace().next()).unwrap_or_default();
-    match blamed.chars().find(|c| matches!(c, '\u{a0}' | '\u{200b}' | '\u{202f}' | '\u{feff}')) {
-        Some(c) => error.with_hint(format!("The text has the invisible character U+{:04X} here.", u32::from(c))),
-        None => error,
-    }
-}
-
 pub(super) fn abandoned_statement_error() -> SqlError {
     let error = SqlError::interrupted("the statement was left while it was running");
     error.with_hint("It may still take effect. The next statement runs in a new session.")
-}
-
-fn rows_text(shown: ShownRowCount, format: Format) -> String {
-    let noun = if shown.rows == 1 { "row" } else { "rows" };
-    let cut = if shown.shown < shown.rows { format!(" ({} shown)", shown.shown) } else { String::new() };
-    match format {
-        Format::Table => format!("({} {noun})", shown.rows),
-        _ => format!("{} {noun}{cut}", with_thousands_separators(shown.rows)),
-    }
-}
-
-/// A number with commas.
-pub(super) fn with_thousands_separators(number: usize) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-/// A time for people: `0.4 ms`, `2.1 ms`, `612 ms`, `1.53 s`, `2 min 5 s`.
-pub(super) fn duration_text(time: Duration) -> String {
-    let ms = time.as_secs_f64() * 1000.0;
-    match ms {
-        ..100.0 => format!("{ms:.1} ms"),
-        ..1000.0 => format!("{ms:.0} ms"),
-        ..60_000.0 => format!("{:.2} s", ms / 1000.0),
-        _ => format!("{} min {} s", time.as_secs() / 60, time.as_secs() % 60),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_and_times_are_for_people() {
-        assert_eq!([0, 999, 1000, 1_234_567].map(with_thousands_separators), ["0", "999", "1,000", "1,234,567"]);
-        let text = |ms: f64| duration_text(Duration::from_secs_f64(ms / 1000.0));
-        assert_eq!(text(0.42), "0.4 ms");
-        assert_eq!(text(612.4), "612 ms");
-        assert_eq!(text(1534.0), "1.53 s");
-        assert_eq!(text(125_000.0), "2 min 5 s");
-    }
-
-    #[test]
-    fn cut_results_say_so() {
-        assert_eq!(rows_text(ShownRowCount { rows: 5000, shown: 40 }, Format::Box), "5,000 rows (40 shown)");
-        assert_eq!(rows_text(ShownRowCount { rows: 1, shown: 1 }, Format::Table), "(1 row)");
-    }
 }

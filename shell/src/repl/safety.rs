@@ -1,6 +1,60 @@
 //! Detects destructive statements, which an interactive user must confirm.
 
+use super::footer::with_thousands_separators;
+use super::keyboard::InterruptListener;
 use super::lex::{Token, TokenKind, tokenize};
+use super::shell::Shell;
+use super::{literal, qualify_with_pg_catalog};
+use crate::client::{PromptStatus, fetch};
+
+/// Limit of the row count in a confirmation; beyond it the question says "more than".
+const MAX_COUNTED_ROWS: usize = 1_000_000;
+
+impl Shell {
+    /// Whether the statement may run. An interactive user must confirm a destructive one.
+    pub(super) fn is_confirmed(&mut self, sql: &str) -> bool {
+        let asks = self.settings.safe && self.options.interactive && self.depth == 0;
+        let Some(danger) = asks.then(|| destructive_effect(sql)).flatten() else { return true };
+        let rows = self.count_affected_rows(&danger);
+        if rows.as_deref() == Some("0") {
+            return true;
+        }
+        self.flush();
+        let answer = InterruptListener::new(&self.runtime)
+            .and_then(|mut keyboard| keyboard.line(&danger.question(rows.as_deref())));
+        let is_yes = answer.is_ok_and(|answer| matches!(answer.trim(), "y" | "Y" | "yes"));
+        if !is_yes {
+            self.print_message("Nothing was done.");
+        }
+        is_yes
+    }
+
+    /// The number of rows that the statement would affect; `None` if counting them could have side effects.
+    fn count_affected_rows(&mut self, danger: &DestructiveEffect) -> Option<String> {
+        let table = danger.table()?;
+        if self.status() != PromptStatus::Idle {
+            // In a block the count would take part in the transaction, or fail it.
+            return None;
+        }
+        let runtime = self.runtime.clone();
+        let connection = self.session().ok()?;
+        // Reading a view, or a table with policies, would run code of its owner before the user has agreed to anything.
+        let plain = "SELECT 1 FROM pg_class WHERE relkind IN ('r', 'p') AND NOT row_security_active(oid) AND oid =";
+        let plain = qualify_with_pg_catalog(&format!("{plain} to_regclass({})", literal(table)));
+        runtime.block_on(fetch(connection.as_mut(), &plain)).ok()?.pop()?;
+        let sql = format!(
+            "SELECT pg_catalog.count(*) FROM (SELECT 1 FROM {table} LIMIT {}) AS counted",
+            MAX_COUNTED_ROWS + 1
+        );
+        let rows = runtime.block_on(fetch(connection.as_mut(), &sql)).ok()?;
+        let count: usize = rows.first()?.first()?.as_deref()?.parse().ok()?;
+        Some(if count > MAX_COUNTED_ROWS {
+            format!("(more than {}) ", with_thousands_separators(MAX_COUNTED_ROWS)).trim_end().to_owned()
+        } else {
+            with_thousands_separators(count)
+        })
+    }
+}
 
 /// The data that a statement would destroy.
 #[derive(Clone, Debug, PartialEq, Eq)]

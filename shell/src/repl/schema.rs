@@ -1,5 +1,7 @@
 //! Names of the catalog for completion: read when the catalog may have changed, never between keystrokes.
 
+use super::shell::Shell;
+use super::split::first_words;
 use crate::client::{Connection, Row, SqlError, fetch};
 use std::collections::BTreeMap;
 
@@ -56,5 +58,15 @@ impl Schema {
             columns.iter().map(|column| ["public", table, column].map(|text| Some(text.to_owned())).to_vec())
         });
         Schema::of_rows(rows.collect())
+    }
+}
+
+impl Shell {
+    /// Marks the names as stale if the statement may have changed them.
+    pub(super) fn note_change(&mut self, sql: &str) {
+        let [verb] = first_words::<1>(sql);
+        if matches!(verb.as_str(), "CREATE" | "ALTER" | "DROP" | "UNDROP" | "RESTORE" | "ROLLBACK" | "COMMIT" | "SET") {
+            self.schema().stale = true;
+        }
     }
 }

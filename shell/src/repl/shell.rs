@@ -3,19 +3,17 @@
 use super::demo::DemoControl;
 use super::output::Output;
 use super::schema::Schema;
+use super::settings::ShellSettings;
 use super::variables::Variables;
 use crate::client::{Connection, Connector, ErrorKind, PromptStatus, SqlError};
 use crate::exit::ExitStatus;
-use crate::render::{ErrorLayout, Format, Palette, Style, error_text};
+use crate::render::{ErrorLayout, Format, Palette, error_text};
 use crate::terminal::Terminal;
 use quorate::sql::types::Encoding;
 use std::io::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::runtime::Handle;
-
-/// Default number of rows that an interactive session shows.
-const DEFAULT_ROWS_SHOWN: usize = 40;
 
 /// The options with which a shell starts.
 #[derive(Clone, Debug)]
@@ -30,25 +28,6 @@ pub struct ShellOptions {
     pub setup: Vec<String>,
     /// Whether the session is interactive.
     pub interactive: bool,
-}
-
-/// Settings that meta-commands change.
-#[derive(Clone, Debug)]
-pub struct ShellSettings {
-    /// Format of results.
-    pub format: Format,
-    /// One value per line: always, or (`None`) when the terminal is too narrow.
-    pub expanded: Option<bool>,
-    /// Whether to tell how long statements took.
-    pub timing: bool,
-    /// Whether destructive statements need a confirmation.
-    pub safe: bool,
-    /// Maximum rows shown.
-    pub max_rows: Option<usize>,
-    /// Whether output that is longer than the screen goes to the pager.
-    pub pager: bool,
-    /// The table of the format `insert`, in place of the statement's own.
-    pub insert_table: Option<String>,
 }
 
 /// A shell.
@@ -93,17 +72,7 @@ impl Shell {
         options: ShellOptions,
         terminal: Terminal,
     ) -> Result<Shell, SqlError> {
-        let people = terminal.stdout;
-        let default = if people { Format::Box } else { Format::Table };
-        let settings = ShellSettings {
-            format: options.format.unwrap_or(default),
-            expanded: if people { None } else { Some(false) },
-            timing: options.interactive,
-            safe: options.interactive,
-            max_rows: (options.interactive && people).then_some(DEFAULT_ROWS_SHOWN),
-            pager: true,
-            insert_table: None,
-        };
+        let settings = ShellSettings::new(&options, terminal);
         let mut shell = Shell {
             runtime,
             connector,
@@ -189,19 +158,6 @@ impl Shell {
     /// Names for completion. The lock is held only briefly, and no other is taken inside it.
     pub(super) fn schema(&self) -> std::sync::MutexGuard<'_, Schema> {
         self.schema.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// How results are written now.
-    pub(super) fn style(&self, vertical: bool) -> Style {
-        let grid = matches!(self.settings.format, Format::Box | Format::Table);
-        let expanded = vertical || (grid && self.settings.expanded == Some(true));
-        let to_terminal = self.output.is_stdout() && self.terminal.stdout;
-        Style {
-            format: if expanded { Format::Vertical } else { self.settings.format },
-            palette: Palette::new(self.output.is_stdout() && self.terminal.color_stdout()),
-            max_rows: self.settings.max_rows.filter(|_| to_terminal && self.settings.format == Format::Box),
-            width: self.terminal.width().filter(|_| to_terminal && self.settings.expanded.is_none()),
-        }
     }
 
     /// Colours of messages.

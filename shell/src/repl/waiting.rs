@@ -7,7 +7,7 @@
 //! The figures come from `quorate.jobs`, through a second session. Where that cannot be had, the line shows the time
 //! alone.
 
-use super::run::with_thousands_separators;
+use super::footer::with_thousands_separators;
 use crate::client::{Connection, Connector, Row, SqlError, fetch};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,8 @@
 //! Runs the program and looks at what it says.
 
+#[cfg(target_os = "linux")]
+pub mod terminal;
+
 use std::ffi::OsStr;
 use std::io::Write;
 use std::process::{Command, Output, Stdio};

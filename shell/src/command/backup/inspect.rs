@@ -1,7 +1,7 @@
 //! `quorate backup list`, `verify` and `expire`: this process opens the store itself.
 
 use super::super::cluster::{ClusterOutputFormat, print_rows};
-use super::super::sql::OpenedTarget;
+use super::super::target::OpenedTarget;
 use super::super::units::pluralize;
 use super::super::{CommandContext, runtime, units};
 use super::statement::StatementBuilder;

@@ -1,7 +1,7 @@
 //! Runs one long statement: with a progress bar from `quorate.jobs`, ^C to cancel it, and the relay to a local
 //! directory.
 
-use super::super::sql::OpenedTarget;
+use super::super::target::OpenedTarget;
 use super::super::{CommandContext, runtime};
 use crate::client::{
     Column, Connection, Connector, ErrorKind, Notice, ResultReceiver, Row, RowCollector, SqlError, TargetAddress, fetch,

@@ -13,7 +13,7 @@ mod top;
 
 pub(super) use init::member_list;
 
-use super::sql::OpenedTarget;
+use super::target::OpenedTarget;
 use super::{CommandContext, runtime};
 use crate::client::{Column, ColumnKind, Connection, LocalNode, RowCollector, SqlError, TargetAddress, fetch};
 use crate::exit::{ExitStatus, Failure};

@@ -44,7 +44,7 @@ mod text_semantics;
 mod trial;
 mod writers;
 
-use super::sql::OpenedTarget;
+use super::target::OpenedTarget;
 use super::{CommandContext, local, runtime};
 use crate::client::{Connector, RemoteConnector, TargetAddress};
 use crate::exit::{ExitStatus, Failure};
