@@ -23,6 +23,8 @@ mod operating;
 #[cfg(target_os = "linux")]
 mod prompt;
 mod scale;
+#[cfg(target_os = "linux")]
+mod screen;
 mod server;
 mod sql;
 mod support;

@@ -21,6 +21,7 @@
 mod complete;
 mod copy;
 mod csv;
+mod data;
 mod demo;
 mod editor;
 mod footer;
