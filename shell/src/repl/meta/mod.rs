@@ -110,6 +110,17 @@ const DOT_COMMAND_ALIASES: &[(&str, &str)] = &[
     (".output", "\\o"),
 ];
 
+/// The names of all commands that work, with their aliases.
+pub(super) fn command_names() -> impl Iterator<Item = &'static str> {
+    COMMANDS.iter().map(|known| known.name).chain(DOT_COMMAND_ALIASES.iter().map(|(dot, _)| *dot))
+}
+
+/// The command that has this name or alias.
+pub(super) fn find_command(name: &str) -> Option<&'static MetaCommand> {
+    let means = resolve_alias(name);
+    COMMANDS.iter().find(|known| known.name == split_name(&means).0)
+}
+
 /// Runs a meta-command; `Some` if it ends the script.
 pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
     let text = resolve_alias(text);
@@ -202,12 +213,11 @@ fn unrestrict(shell: &mut Shell, text: &str) -> Result<(), SqlError> {
 }
 
 fn unknown_command_error(name: &str) -> SqlError {
-    if let Some(known) = COMMANDS.iter().find(|known| known.name == name) {
+    if let Some(known) = find_command(name) {
         return SqlError::usage_error(format!("{name} needs: {name} {}", known.args));
     }
-    let names = COMMANDS.iter().map(|known| known.name).chain(DOT_COMMAND_ALIASES.iter().map(|(dot, _)| *dot));
     let error = SqlError::usage_error(format!("there is no command {name}"));
-    match closest_name(name, names) {
+    match closest_name(name, command_names()) {
         Some(near) => error.with_hint(format!("Did you mean {near}?  \\? lists all.")),
         None => error.with_hint("\\? lists all commands."),
     }
