@@ -148,7 +148,7 @@ impl Shell {
         copy: &mut CopyData<'_>,
     ) -> Result<(), SqlError> {
         self.session()?;
-        if let Err(error) = self.run_to_completion(sql, out, copy) {
+        if let Err(error) = self.with_file_tables(sql, &mut |shell, sql| shell.run_to_completion(sql, out, copy)) {
             self.note_failure(&error, sql);
             return Err(SqlError { statement: Some(sql.to_owned()), ..with_hints(error, sql) });
         }
@@ -192,9 +192,6 @@ impl Shell {
         let [verb] = first_words::<1>(sql);
         let committing = matches!(verb.as_str(), "COMMIT" | "END");
         self.unknown |= error.is_ambiguous() || (committing && error.kind == ErrorKind::Connection);
-        if error.sqlstate.as_deref() == Some("42P01") {
-            self.schema().stale = true;
-        }
     }
 }
 

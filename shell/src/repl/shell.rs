@@ -1,5 +1,6 @@
 //! The state of the shell between statements: its session, settings and terminal.
 
+use super::data::{FileTables, exit_removing};
 use super::demo::DemoControl;
 use super::output::Output;
 use super::schema::Schema;
@@ -62,6 +63,8 @@ pub struct Shell {
     pub(super) edited: Option<String>,
     /// The key of pg_dump's `\restrict`, while meta-commands are refused.
     pub(super) restricted: Option<String>,
+    /// The files that statements have named.
+    pub(super) files: FileTables,
 }
 
 impl Shell {
@@ -94,6 +97,7 @@ impl Shell {
             script_is_piped: false,
             edited: None,
             restricted: None,
+            files: FileTables::default(),
         };
         shell.reconnect(None)?;
         Ok(shell)
@@ -129,7 +133,6 @@ impl Shell {
             runtime.block_on(old.close());
         }
         self.unknown = false;
-        self.schema().stale = true;
         Ok(())
     }
 
@@ -199,10 +202,11 @@ impl Shell {
     /// An interrupt while no statement runs ends the program; for shells without a prompt.
     pub fn watch_interrupts(&self) {
         let running = self.running.clone();
+        let scratch = self.files.scratch.clone();
         self.runtime.spawn(async move {
             while tokio::signal::ctrl_c().await.is_ok() {
                 if !running.load(Ordering::Acquire) {
-                    std::process::exit(i32::from(ExitStatus::Interrupted.code()));
+                    exit_removing(scratch.as_deref(), i32::from(ExitStatus::Interrupted.code()));
                 }
             }
         });

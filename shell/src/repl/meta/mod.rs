@@ -15,7 +15,7 @@ mod copy;
 mod definitions;
 mod dependencies;
 mod describe;
-mod display;
+pub(super) mod display;
 mod dump;
 mod header;
 mod help;
@@ -35,7 +35,8 @@ use super::script::Script;
 use super::shell::Shell;
 use crate::client::SqlError;
 use quorate::sql::catalog::closest_name;
-use words::{path, split_arguments};
+pub(super) use words::path;
+use words::split_arguments;
 
 /// How deep `\i` may nest.
 const MAX_INCLUDE_DEPTH: usize = 16;
@@ -171,7 +172,7 @@ fn run_display_command(shell: &mut Shell, name: &str, args: &[&str]) -> Result<(
         ("\\h" | "\\help", _) => shell.print_output(&syntax::page(&args.join(" "))?),
         ("\\err", [code]) => shell.print_output(&codes::page(code)?),
         ("\\d", []) => describe::relations(shell, &["r", "p", "v", "S"], None),
-        ("\\d", [name]) => relation::describe(shell, name),
+        ("\\d", [name]) => relation::describe(shell, name).or_else(|error| shell.describe_file(name, error)),
         ("\\dt", _) => describe::relations(shell, &["r", "p"], pattern),
         ("\\di", _) => describe::indexes(shell, pattern),
         ("\\ds", _) => describe::relations(shell, &["S"], pattern),

@@ -1,6 +1,8 @@
 //! `\d NAME`: the columns, indexes and constraints of one table.
 
 use super::super::shell::Shell;
+use super::definitions::query_text_rows;
+use super::describe::USER_SCHEMA_CONDITION;
 use super::literal;
 use crate::client::{Column, Row, SqlError, fetch};
 use crate::render::{Format, write_result};
@@ -72,8 +74,12 @@ fn find(shell: &mut Shell, name: &str) -> Result<RelationInfo, SqlError> {
 
 fn missing_relation_error(shell: &mut Shell, name: &str, table: &str) -> SqlError {
     let error = SqlError::usage_error(format!("relation \"{name}\" does not exist"));
-    let tables = shell.schema().table_names();
-    match closest_name(table, tables.iter().map(String::as_str)) {
+    let sql = format!(
+        "SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
+         WHERE c.relkind IN ('r', 'p', 'v', 'm') AND {USER_SCHEMA_CONDITION} AND pg_table_is_visible(c.oid)"
+    );
+    let tables = query_text_rows::<1>(shell, &sql).unwrap_or_default();
+    match closest_name(table, tables.iter().map(|[name]| name.as_str())) {
         Some(near) => error.with_hint(format!("Did you mean \"{near}\"?")),
         None => error,
     }

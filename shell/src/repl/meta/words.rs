@@ -35,7 +35,7 @@ fn first_word<'a>(mut rest: &'a str, variables: &Variables) -> (String, &'a str)
 }
 
 /// A word as the name of a file; `~/` is the home directory.
-pub(super) fn path(word: &str) -> PathBuf {
+pub(in crate::repl) fn path(word: &str) -> PathBuf {
     let word = unquoted(word);
     word.strip_prefix("~/").and_then(|below| Some(std::env::home_dir()?.join(below))).unwrap_or_else(|| word.into())
 }
