@@ -1,6 +1,6 @@
 //! Values with separators between them: CSV (RFC 4180), TSV (as COPY writes it), and raw.
 
-use super::{Format, Renderer, ShownRowCount};
+use super::{Format, RenderOptions, Renderer, ShownRowCount};
 use crate::client::{Column, Row};
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -9,28 +9,29 @@ use std::io::{self, Write};
 #[derive(Debug)]
 pub struct DelimitedRenderer {
     format: Format,
+    options: RenderOptions,
     rows: usize,
 }
 
 impl DelimitedRenderer {
-    pub(super) fn new(format: Format) -> DelimitedRenderer {
-        DelimitedRenderer { format, rows: 0 }
+    pub(super) fn new(format: Format, options: RenderOptions) -> DelimitedRenderer {
+        DelimitedRenderer { format, options, rows: 0 }
     }
 
     fn line<'a>(&self, values: impl Iterator<Item = Option<&'a str>>, out: &mut dyn Write) -> io::Result<()> {
         let (separator, quote): (&str, fn(&str) -> Cow<'_, str>) = match self.format {
             Format::Csv => (",", quote_csv),
             Format::Tsv => ("\t", escape_tsv),
-            _ => ("|", |text| Cow::Borrowed(text)),
+            _ => (self.options.field_separator.as_deref().unwrap_or("|"), |text| Cow::Borrowed(text)),
         };
+        let null = self.options.null.as_deref().unwrap_or(if self.format == Format::Tsv { "\\N" } else { "" });
         for (at, value) in values.enumerate() {
             if at > 0 {
                 out.write_all(separator.as_bytes())?;
             }
             match value {
                 Some(text) => out.write_all(quote(text).as_bytes())?,
-                None if self.format == Format::Tsv => out.write_all(b"\\N")?,
-                None => {}
+                None => out.write_all(null.as_bytes())?,
             }
         }
         out.write_all(b"\n")
@@ -58,7 +59,7 @@ fn escape_tsv(text: &str) -> Cow<'_, str> {
 impl Renderer for DelimitedRenderer {
     fn begin(&mut self, columns: Vec<Column>, out: &mut dyn Write) -> io::Result<()> {
         self.rows = 0;
-        if self.format == Format::Raw {
+        if !self.options.headers.unwrap_or(self.format != Format::Raw) {
             return Ok(());
         }
         self.line(columns.iter().map(|column| Some(column.name.as_str())), out)

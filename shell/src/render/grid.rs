@@ -8,30 +8,46 @@
 //!   │  1 │ Ann   │
 //!   └────┴───────┘
 //! ```
-//! All rows are held, because widths depend on them; a box for a person keeps the first [`Style::max_rows`] only. A box
-//! that is wider than the terminal is written one value per line instead.
+//! All rows are held, because widths depend on them; a box for a person keeps the first [`Style::max_rows`] only. A grid
+//! that is wider than the terminal is treated as its [`Fit`] says.
 
-use super::{Format, Renderer, ShownRowCount, Style, vertical};
+use super::fit::{Demand, Fit, FittedCell, fit_columns, grid_width};
+use super::text::cut;
+use super::{Format, RenderOptions, Renderer, ShownRowCount, Style, vertical};
 use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 use unicode_width::UnicodeWidthStr;
 
+/// The lines that the rows of a cut grid share. A few rows can thus show more of their values than many.
+const CUT_GRID_LINES: usize = 16;
+/// The most columns that the footer names.
+const MAX_NAMED_COLUMNS: usize = 4;
+
 /// A result whose rows are collected.
 pub struct Grid {
     style: Style,
+    options: RenderOptions,
     columns: Vec<Column>,
     rows: Vec<Row>,
     total: usize,
+    /// The lines after which a value is cut.
+    max_lines: Option<usize>,
+    hidden_parts: Vec<String>,
 }
 
 impl Grid {
-    pub(super) fn new(style: Style) -> Grid {
-        Grid { style, columns: Vec::new(), rows: Vec::new(), total: 0 }
+    pub(super) fn new(style: Style, options: RenderOptions) -> Grid {
+        let (columns, rows, hidden_parts) = Default::default();
+        Grid { style, options, columns, rows, total: 0, max_lines: None, hidden_parts }
+    }
+
+    fn has_header(&self) -> bool {
+        self.options.headers != Some(false)
     }
 
     fn widths(&self) -> Vec<usize> {
         let mut widths: Vec<usize> = self.columns.iter().map(|column| width(&column.name)).collect();
-        if self.style.format == Format::Box {
+        if self.style.format == Format::Box && self.has_header() {
             for (most, column) in widths.iter_mut().zip(&self.columns) {
                 // The type may touch the lines of the box, which is two columns wider than its values.
                 *most = (*most).max(width(&column.type_name).saturating_sub(2));
@@ -53,12 +69,50 @@ impl Grid {
     }
 
     /// The text of a value; NULL is visible in boxes only, as in psql.
-    fn text<'a>(&self, cell: &'a Option<String>) -> &'a str {
-        match cell {
-            Some(text) => text,
-            None if self.style.format == Format::Box => "NULL",
-            None => "",
+    fn text<'a>(&'a self, cell: &'a Option<String>) -> &'a str {
+        let null = if self.style.format == Format::Box { "NULL" } else { "" };
+        cell.as_deref().or(self.options.null.as_deref()).unwrap_or(null)
+    }
+
+    /// Narrows the grid to `most` columns of the terminal, and returns its widths. `None` if that is impossible.
+    fn narrow(&mut self, widths: &[usize], most: usize) -> Option<Vec<usize>> {
+        let demand = |(at, column)| {
+            Demand::new(column, &mut self.rows.iter().filter_map(|row| Some(self.text(row.get(at)?))), widths[at])
+        };
+        let demands: Vec<Demand> = self.columns.iter().enumerate().map(demand).collect();
+        let (mut widths, hidden) = fit_columns(&demands, most, self.options.fit)?;
+
+        // One column of `…` replaces those that are left out.
+        if !hidden.is_empty() {
+            widths.insert(hidden.start, 1);
+            for row in &mut self.rows {
+                row.resize(self.columns.len(), None);
+                row.splice(hidden.clone(), [Some("…".to_owned())]);
+            }
+            let gap = Column { type_name: String::new(), ..Column::text("…") };
+            let names: Vec<String> = self.columns.splice(hidden, [gap]).map(|column| column.name).collect();
+            let noun = if names.len() == 1 { "column" } else { "columns" };
+            self.hidden_parts.push(format!("{} {noun} ({})", names.len(), name_list(&names)));
         }
+
+        // Note the columns in which values are cut.
+        if self.options.fit == Fit::Cut {
+            self.max_lines = Some(CUT_GRID_LINES / self.rows.len().max(1));
+            let is_cut = |at: &usize| {
+                self.rows.iter().filter_map(|row| row.get(*at)).any(|cell| self.cell(cell, widths[*at]).is_cut)
+            };
+            let names: Vec<String> = (0..widths.len()).filter(is_cut).map(|at| self.columns[at].name.clone()).collect();
+            if !names.is_empty() {
+                self.hidden_parts.push(format!("the ends of long values ({})", name_list(&names)));
+            }
+        }
+        Some(widths)
+    }
+
+    fn cell(&self, cell: &Option<String>, width: usize) -> FittedCell {
+        // Many short lines are hard to read, so a narrow column gets fewer.
+        let max_lines = self.max_lines.map_or(usize::MAX, |lines| lines.min(width / 4).max(1));
+        FittedCell::new(self.text(cell), width, max_lines)
     }
 
     fn write_box(&self, widths: &[usize], out: &mut dyn Write) -> io::Result<()> {
@@ -69,20 +123,24 @@ impl Grid {
         };
         let bar = palette.dim("│");
         writeln!(out, "{}", line('┌', '┬', '┐'))?;
-        let heads = self.columns.iter().zip(widths).map(|(column, width)| {
-            let head = pad(&column.name, *width, column.kind == ColumnKind::Number);
-            format!(" {} ", palette.header_style(&head))
-        });
-        writeln!(out, "{bar}{}{bar}", heads.collect::<Vec<_>>().join(&bar))?;
-        let types =
-            self.columns.iter().zip(widths).map(|(column, width)| palette.dim(&center(&column.type_name, width + 2)));
-        writeln!(out, "{bar}{}{bar}", types.collect::<Vec<_>>().join(&bar))?;
-        if !self.rows.is_empty() {
-            writeln!(out, "{}", line('├', '┼', '┤'))?;
+        if self.has_header() {
+            let head = |text: &str, column: &Column, width: usize| {
+                palette.header_style(&pad(text, width, column.kind == ColumnKind::Number))
+            };
+            for cells in self.header_lines(widths, &head) {
+                writeln!(out, "{bar}{}{bar}", cells.join(&bar))?;
+            }
+            let types = self.columns.iter().zip(widths).map(|(Column { type_name, .. }, most)| {
+                let fitted = if width(type_name) > most + 2 { &cut(type_name, most + 2) } else { type_name };
+                palette.dim(&center(fitted, most + 2))
+            });
+            writeln!(out, "{bar}{}{bar}", types.collect::<Vec<_>>().join(&bar))?;
+            if !self.rows.is_empty() {
+                writeln!(out, "{}", line('├', '┼', '┤'))?;
+            }
         }
         for row in &self.rows {
-            for cells in self.lines(row, widths) {
-                let cells: Vec<String> = cells.iter().map(|cell| format!(" {cell} ")).collect();
+            for cells in self.row_lines(row, widths) {
                 writeln!(out, "{bar}{}{bar}", cells.join(&bar))?;
             }
         }
@@ -90,15 +148,16 @@ impl Grid {
     }
 
     fn write_table(&self, widths: &[usize], out: &mut dyn Write) -> io::Result<()> {
-        let heads =
-            self.columns.iter().zip(widths).map(|(column, width)| format!(" {} ", center(&column.name, *width)));
-        writeln!(out, "{}", heads.collect::<Vec<_>>().join("|"))?;
-        let bars: Vec<String> = widths.iter().map(|width| "-".repeat(width + 2)).collect();
-        writeln!(out, "{}", bars.join("+"))?;
+        if self.has_header() {
+            for cells in self.header_lines(widths, &|text, _, width| center(text, width)) {
+                writeln!(out, "{}", cells.join("|"))?;
+            }
+            let bars: Vec<String> = widths.iter().map(|width| "-".repeat(width + 2)).collect();
+            writeln!(out, "{}", bars.join("+"))?;
+        }
         for row in &self.rows {
-            for cells in self.lines(row, widths) {
-                let line = cells.iter().map(|cell| format!(" {cell} ")).collect::<Vec<_>>().join("|");
-                writeln!(out, "{}", line.trim_end())?;
+            for cells in self.row_lines(row, widths) {
+                writeln!(out, "{}", cells.join("|").trim_end())?;
             }
         }
         Ok(())
@@ -122,22 +181,47 @@ impl Grid {
         Ok(())
     }
 
-    /// The lines that one row takes, padded; values with newlines take several.
-    fn lines(&self, row: &Row, widths: &[usize]) -> Vec<Vec<String>> {
-        let cells: Vec<CellLines> = row.iter().map(|cell| CellLines::of(self.text(cell))).collect();
-        let height = cells.iter().map(CellLines::height).max().unwrap_or(1);
-        (0..height)
-            .map(|at| {
-                row.iter()
-                    .zip(&cells)
-                    .zip(self.columns.iter().zip(widths))
-                    .map(|((cell, lines), (column, width))| {
-                        let text = pad(lines.line(at), *width, column.kind == ColumnKind::Number);
-                        if cell.is_none() { self.style.palette.dim(&text) } else { text }
-                    })
-                    .collect()
-            })
-            .collect()
+    /// The lines of the names, which are wrapped but never cut.
+    fn header_lines(&self, widths: &[usize], align: &dyn Fn(&str, &Column, usize) -> String) -> Vec<Vec<String>> {
+        let names = self.columns.iter().zip(widths);
+        let cells: Vec<_> = names.map(|(column, width)| FittedCell::new(&column.name, *width, usize::MAX)).collect();
+        self.lines(&cells, &|text, at| align(text, &self.columns[at], widths[at]))
+    }
+
+    fn row_lines(&self, row: &Row, widths: &[usize]) -> Vec<Vec<String>> {
+        let cells: Vec<_> = row.iter().zip(widths).map(|(cell, width)| self.cell(cell, *width)).collect();
+        self.lines(&cells, &|text, at| {
+            let text = pad(text, widths[at], self.columns[at].kind == ColumnKind::Number);
+            if row[at].is_none() { self.style.palette.dim(&text) } else { text }
+        })
+    }
+
+    /// The lines of cells that stand side by side. `align` pads a text for the column at an index.
+    fn lines(&self, cells: &[FittedCell], align: &dyn Fn(&str, usize) -> String) -> Vec<Vec<String>> {
+        let height = cells.iter().map(|cell| cell.lines.len()).max().unwrap_or(1);
+        let part = |line: usize, at: usize| match cells[at].lines.get(line) {
+            Some((text, true)) => format!(" {}{}", align(text, at), self.style.palette.dim("↩")),
+            Some((text, false)) => format!(" {} ", align(text, at)),
+            None => format!(" {} ", align("", at)),
+        };
+        (0..height).map(|line| (0..cells.len()).map(|at| part(line, at)).collect()).collect()
+    }
+
+    fn write_vertical(&self, out: &mut dyn Write) -> io::Result<()> {
+        let mut instead = vertical::VerticalRenderer::new(self.style.palette, self.options.clone());
+        instead.begin(self.columns.clone(), out)?;
+        for row in &self.rows {
+            instead.row(row.clone(), out)?;
+        }
+        instead.end(out).map(|_| ())
+    }
+}
+
+/// All names, or the first and the last of many.
+fn name_list(names: &[String]) -> String {
+    match names {
+        [first, .., last] if names.len() > MAX_NAMED_COLUMNS => format!("{first} to {last}"),
+        _ => names.join(", "),
     }
 }
 
@@ -157,27 +241,29 @@ impl Renderer for Grid {
     }
 
     fn end(&mut self, out: &mut dyn Write) -> io::Result<ShownRowCount> {
-        let widths = self.widths();
-        let total: usize = widths.iter().map(|width| width + 3).sum::<usize>() + 1;
-        let too_wide = self.style.width.is_some_and(|most| total > most);
-        match self.style.format {
-            Format::Box if too_wide && !self.rows.is_empty() => self.write_vertical(out)?,
+        let (format, mut widths) = (self.style.format, self.widths());
+        let mut is_vertical = false;
+        if let Some(most) = self.style.width.filter(|most| grid_width(&widths) > *most && format != Format::Markdown) {
+            match self.options.fit {
+                Fit::Cut | Fit::Wrap => match self.narrow(&widths, most) {
+                    Some(narrowed) => widths = narrowed,
+                    None => is_vertical = true,
+                },
+                Fit::Records => is_vertical = format == Format::Box,
+                Fit::Off => {}
+            }
+        }
+        match format {
+            _ if is_vertical && !self.rows.is_empty() => self.write_vertical(out)?,
             Format::Box => self.write_box(&widths, out)?,
             Format::Markdown => self.write_markdown(&widths, out)?,
             _ => self.write_table(&widths, out)?,
         }
         Ok(ShownRowCount { rows: self.total, shown: self.rows.len() })
     }
-}
 
-impl Grid {
-    fn write_vertical(&mut self, out: &mut dyn Write) -> io::Result<()> {
-        let mut instead = vertical::VerticalRenderer::new(self.style.palette);
-        instead.begin(self.columns.clone(), out)?;
-        for row in &self.rows {
-            instead.row(row.clone(), out)?;
-        }
-        instead.end(out).map(|_| ())
+    fn hidden_parts(&self) -> Vec<String> {
+        self.hidden_parts.clone()
     }
 }
 

@@ -1,7 +1,8 @@
 //! Results and errors as text.
 //!
 //! ```text
-//!   Renderer ─► grid        box, table, markdown: widths are known when all rows are
+//!   Renderer ─► grid        box, table, markdown: widths are known when all rows are; `fit` and `text` make them fit
+//!            ─► plan        the text of EXPLAIN, for a person
 //!            ─► delimited   csv, tsv, raw: row by row
 //!            ─► json        json, jsonl: row by row
 //!            ─► vertical    one line per value
@@ -9,21 +10,25 @@
 //! ```
 //! A renderer takes `begin row* end` for each result and writes into what it is given.
 //!
-//! Invariant: only [`Style::max_rows`] shortens a result, and only if a person reads it.
+//! Invariant: only [`Style::max_rows`] and `Fit::Cut` shorten a result, and only if a person reads it.
 
 mod color;
 mod delimited;
 mod error;
+mod fit;
 mod grid;
 mod html;
 mod insert;
 mod json;
+mod plan;
+mod text;
 mod vertical;
 
 pub use color::Palette;
 pub use error::{ErrorLayout, error_text, notice_text};
 pub use grid::{CellLines, sanitize_message, width};
 pub use insert::{InsertRenderer, quoted};
+pub(crate) use {fit::Fit, plan::PlanRenderer, text::wrap};
 
 use crate::client::{Column, Row};
 use clap::ValueEnum;
@@ -87,6 +92,21 @@ pub struct Style {
     pub width: Option<usize>,
 }
 
+/// The details of the display that only the shell sets.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct RenderOptions {
+    /// The treatment of a grid that is wider than [`Style::width`].
+    pub(crate) fit: Fit,
+    /// The text for NULL, in place of the format's own.
+    pub(crate) null: Option<String>,
+    /// Whether the names of columns are written, in place of the format's own choice.
+    pub(crate) headers: Option<bool>,
+    /// The separator of the format `raw`, in place of `|`.
+    pub(crate) field_separator: Option<String>,
+    /// Whether arrays of SQL become arrays of JSON instead of strings.
+    pub(crate) json_arrays: bool,
+}
+
 /// Writes results in one format.
 pub trait Renderer: Send {
     /// A result with these columns begins.
@@ -95,6 +115,10 @@ pub trait Renderer: Send {
     fn row(&mut self, row: Row, out: &mut dyn Write) -> io::Result<()>;
     /// The result is complete.
     fn end(&mut self, out: &mut dyn Write) -> io::Result<ShownRowCount>;
+    /// The parts of the complete result that did not fit the width, in words.
+    fn hidden_parts(&self) -> Vec<String> {
+        Vec::new()
+    }
 }
 
 /// How much of a result was shown.
@@ -114,13 +138,16 @@ impl ShownRowCount {
 
 /// A renderer of the style.
 pub fn renderer(style: &Style) -> Box<dyn Renderer> {
+    renderer_with_options(style, RenderOptions::default())
+}
+
+pub(crate) fn renderer_with_options(style: &Style, options: RenderOptions) -> Box<dyn Renderer> {
     match style.format {
-        Format::Box | Format::Table | Format::Markdown => Box::new(grid::Grid::new(*style)),
-        Format::Csv | Format::Tsv | Format::Raw => Box::new(delimited::DelimitedRenderer::new(style.format)),
-        Format::Json => Box::new(json::JsonRenderer::array()),
-        Format::Jsonl => Box::new(json::JsonRenderer::lines()),
-        Format::Html => Box::new(html::HtmlRenderer::default()),
-        Format::Vertical => Box::new(vertical::VerticalRenderer::new(style.palette)),
+        Format::Box | Format::Table | Format::Markdown => Box::new(grid::Grid::new(*style, options)),
+        Format::Csv | Format::Tsv | Format::Raw => Box::new(delimited::DelimitedRenderer::new(style.format, options)),
+        Format::Json | Format::Jsonl => Box::new(json::JsonRenderer::new(style.format, options.json_arrays)),
+        Format::Html => Box::new(html::HtmlRenderer::new(options)),
+        Format::Vertical => Box::new(vertical::VerticalRenderer::new(style.palette, options)),
         Format::Insert => Box::new(insert::InsertRenderer::default()),
     }
 }

@@ -1,8 +1,9 @@
-//! The line below a result: its rows, its tag and its time.
+//! The line below a result: its rows, its tag and its time, and what the terminal had no room for.
 
+use super::printer::ShownResult;
 use super::shell::Shell;
 use crate::client::SqlError;
-use crate::render::{Format, ShownRowCount};
+use crate::render::{Format, ShownRowCount, width};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -11,32 +12,61 @@ impl Shell {
     pub(super) fn write_footer(
         &mut self,
         tag: Option<String>,
-        shown: Option<ShownRowCount>,
+        shown: Option<ShownResult>,
         vertical: bool,
         took: Duration,
     ) -> Result<(), SqlError> {
         let style = self.style(vertical);
-        let mut text = match (&tag, shown) {
-            (_, Some(shown)) if style.format.is_human_readable() => rows_text(shown, style.format),
-            (Some(tag), None) if style.format.is_human_readable() && !self.options.quiet => tag.clone(),
+        let is_for_people = style.format.is_human_readable() || self.settings.unaligned;
+        let counts_rows = is_for_people && self.settings.footer && !self.settings.tuples_only;
+        let mut text = match (&tag, &shown) {
+            (_, Some(shown)) if counts_rows && !shown.is_plan => rows_text(shown.count, style.format),
+            (Some(tag), None) if is_for_people && !self.options.quiet => tag.clone(),
             _ => String::new(),
         };
         if self.settings.timing {
             let space = if text.is_empty() { "" } else { " " };
             write!(text, "{space}({})", duration_text(took)).unwrap_or_default();
         }
-        if !self.options.interactive && style.format == Format::Table && shown.is_some() {
-            text.push('\n');
+        if !text.is_empty() {
+            self.print_output(&text)?;
         }
-        if text.is_empty() { Ok(()) } else { self.print_output(&text) }
+        let Some(shown) = shown else { return Ok(()) };
+        if !self.options.interactive && style.format == Format::Table {
+            self.print_output("")?;
+        }
+        self.write_hidden_parts(shown)
+    }
+
+    /// Says what is missing from a result, and how to see it. No setting turns this off.
+    fn write_hidden_parts(&mut self, ShownResult { count, mut hidden_parts, .. }: ShownResult) -> Result<(), SqlError> {
+        let advice = match (hidden_parts.is_empty(), self.options.interactive) {
+            (true, _) => "\\pset rows all shows every row.",
+            (false, true) => "\\gx shows everything; \\x or \\pset fit wrap does so from now on.",
+            (false, false) => "--format vertical shows everything.",
+        };
+        if count.shown < count.rows {
+            let rows = count.rows - count.shown;
+            hidden_parts.insert(0, format!("{} {}", with_thousands_separators(rows), row_noun(rows)));
+        }
+        if hidden_parts.is_empty() {
+            return Ok(());
+        }
+        let hidden = format!("Hidden: {}.", hidden_parts.join(", "));
+        let fits_one_line = self.screen_width().is_some_and(|most| width(&hidden) + 1 + advice.len() <= most);
+        self.print_wrapped(&format!("{hidden}{}{advice}", if fits_one_line { ' ' } else { '\n' }))
     }
 }
 
+fn row_noun(rows: usize) -> &'static str {
+    if rows == 1 { "row" } else { "rows" }
+}
+
 fn rows_text(shown: ShownRowCount, format: Format) -> String {
-    let noun = if shown.rows == 1 { "row" } else { "rows" };
+    let noun = row_noun(shown.rows);
     let cut = if shown.shown < shown.rows { format!(" ({} shown)", shown.shown) } else { String::new() };
     match format {
-        Format::Table => format!("({} {noun})", shown.rows),
+        Format::Table | Format::Raw => format!("({} {noun})", shown.rows),
         _ => format!("{} {noun}{cut}", with_thousands_separators(shown.rows)),
     }
 }
