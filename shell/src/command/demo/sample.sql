@@ -40,3 +40,4 @@ COMMIT;
 ALTER TABLE book SPLIT AT VALUES (5);
 ALTER TABLE customer SPLIT AT VALUES (4);
 ALTER TABLE purchase SPLIT AT VALUES (4, 1);
+ANALYZE book, customer, purchase;
