@@ -28,6 +28,8 @@ pub struct ScanLayout {
     pub key_only: Option<Vec<KeyPart>>,
     pub unparsed: Option<Box<LazyJsonDecoding>>,
     pub partial: Option<Box<PartialDecoding>>,
+    /// If the statement needs only some slots above the filter, and the leaseholders may leave out the others: which ones.
+    pub projection: Option<Vec<bool>>,
     /// Length of an output row.
     pub width: usize,
 }
@@ -89,6 +91,7 @@ impl ScanLayout {
             key_only: None,
             unparsed: None,
             partial: None,
+            projection: None,
             width: scan.columns.len(),
             index: layout,
         })

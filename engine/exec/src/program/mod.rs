@@ -358,18 +358,22 @@ impl ProgramNode {
             .for_each(|input| stack::with_enough_stack(|| input.skip_carried_columns(carried)));
     }
 
-    /// Skips decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.
+    /// Skips fetching and decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.
     fn prune_columns_for_delete(&mut self, delete: &Delete) {
         let ProgramOp::Scan(scan, layout) = &mut self.step else { return };
-        let Scan { table, filter, .. } = scan.as_ref();
-        let mut read = BTreeSet::new();
-        let exprs = filter.iter().chain(delete.returning.iter().flatten());
-        exprs.for_each(|expr| collect_columns(expr, &mut read));
-        // The keys that children refer to are among these.
-        let indexed: Vec<_> = table.all_indexes().flat_map(|index| index.used_columns()).collect();
-        layout
-            .row_columns
-            .retain(|(id, place, _)| indexed.iter().any(|column| column.0 == *id) || read.contains(place));
+        // The keys that children refer to are among the indexed columns.
+        let indexed = scan.table.all_indexes().flat_map(|index| index.used_columns());
+        let mut needed: BTreeSet<usize> = indexed.filter_map(|id| scan.table.column_position(id)).collect();
+        delete.returning.iter().flatten().for_each(|expr| collect_columns(expr, &mut needed));
+
+        let locks_for_write = scan.lock.is_none_or(|lock| !lock.must_hold);
+        let is_plain = layout.is_primary && !scan.reverse && scan.limit.is_none() && locks_for_write;
+        if is_plain && needed.len() < layout.width {
+            layout.projection = Some((0..layout.width).map(|slot| needed.contains(&slot)).collect());
+        }
+
+        scan.filter.iter().for_each(|expr| collect_columns(expr, &mut needed));
+        layout.row_columns.retain(|(_, slot, _)| needed.contains(slot));
     }
 
     /// Whether all its locks recheck the rows that have changed.

@@ -143,3 +143,46 @@ async fn leaseholders_do_their_part_and_operators_without_memory_run_in_rows() {
     }
     node.shutdown().await.unwrap();
 }
+
+#[tokio::test]
+async fn a_delete_changes_the_same_rows_when_it_fetches_only_some_columns() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    run_all(&mut session, TABLES).await;
+    run_all(&mut session, &["create index on t (lower(s)) where h > 900", "set scan_page_rows = 8"]).await;
+    let left = "select (select array_agg(id) from t), (select array_agg(id order by id) from t where n = 2), \
+                (select array_agg(id order by id) from t where lower(s) = 'name 1' and h > 900), (select sum(late) from r)";
+    for sql in [
+        "delete from t where d > 0.25 returning id, x, c",
+        "delete from t where id > 20 and u::text < 'd' returning *",
+        "delete from t where j ->> 'k' = 'v' returning j",
+        "delete from t where 10 / (id - 100) > 0",
+        "delete from r where word = 'old' returning late",
+    ] {
+        let mut outcomes = Vec::new();
+        for rows in [0, 3] {
+            let set = format!("set local column_batch_rows = {rows}");
+            run_all(&mut session, &["begin", &set, "update t set d = 9 where id in (45, 60)"]).await;
+            outcomes.push([answer(&mut session, sql).await, answer(&mut session, left).await]);
+            run_all(&mut session, &["rollback"]).await;
+        }
+        assert_eq!(outcomes[0], outcomes[1], "{sql}");
+    }
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_large_delete_of_a_span_gets_only_the_columns_of_its_indexes() {
+    let node = node().await;
+    let mut session = connect(node.gateway(), "postgres").await.unwrap();
+    let table = "create table w (id int primary key, k int, body text); create index on w (k)";
+    let rows = "insert into w select i, i % 10, md5(i::text) from generate_series(1, 9000) i";
+    run_all(&mut session, &[table, rows]).await;
+    let plan = answer(&mut session, "explain analyze delete from w where id between 6 and 8995").await;
+    assert!(plan.contains("Leaseholders Ran: projection\n"), "{plan}");
+    for (condition, expected) in [("true", "{1,2,3,4,5,8996,8997,8998,8999,9000}"), ("k = 7", "{8997}")] {
+        let left = answer(&mut session, &format!("select array_agg(id) from w where {condition}")).await;
+        assert!(left.contains(expected), "{left}");
+    }
+    node.shutdown().await.unwrap();
+}

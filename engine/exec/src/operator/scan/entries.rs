@@ -203,3 +203,18 @@ pub(super) async fn lock_rows(
     }
     Ok(rows)
 }
+
+/// Like [`lock_rows`], for all parts of `keys`.
+pub(super) async fn lock_all_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    keys: Vec<Vec<u8>>,
+    context: &mut Context<'_>,
+) -> Result<Vec<Row>> {
+    let mut keys = keys.into_iter();
+    let mut rows = Vec::new();
+    while keys.len() > 0 {
+        rows.extend(lock_rows(scan, layout, &mut keys, usize::MAX, context).await?);
+    }
+    Ok(rows)
+}

@@ -4,7 +4,7 @@
 //!   point, primary      get                       one request; a plain call in a plan for one key (single.rs)
 //!   points              get_part                  one request per range (points.rs)
 //!   a subquery's point  get_part                  for many outer rows at once (correlated.rs)
-//!   spans, primary      scan                      page by page; long ones at the leaseholders (pushdown.rs)
+//!   spans, primary      scan                      page by page; long ones at the leaseholders (pushdown.rs, projected.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
 //!   secondary           scan, then get_part       unless the entry holds all that is needed; plain calls if they can be (fetch.rs)
@@ -27,6 +27,7 @@ mod inverted;
 pub(super) mod nearest;
 pub(super) mod points;
 mod prefilter;
+mod projected;
 pub(super) mod pushdown;
 pub(super) mod single;
 mod skip;
@@ -174,9 +175,9 @@ impl ScanOperator {
                     box_in_place(|| self.skipping.read((scan, layout, skip), span, &mut self.spans, context)).await?;
                 continue;
             } else if self.matches.is_none()
-                && self.evaluation.should_push_down(scan, grouping.is_some(), context)
+                && self.evaluation.should_push_down(scan, layout, grouping.is_some(), context)
                 && let Some(batch) =
-                    box_in_place(|| self.evaluation.next(scan, layout, grouping, &mut self.spans, context)).await?
+                    box_in_place(|| self.evaluation.next(&tree, grouping, &mut self.spans, context)).await?
             {
                 let ScanOutput::Rows(rows) = batch else { return Ok(Some(batch)) };
                 rows

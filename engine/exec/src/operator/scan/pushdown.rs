@@ -7,14 +7,19 @@
 //!   aggregate of a whole index   at once, unless it is in a subquery that runs for each row
 //!   other aggregates             after the first page
 //!   a filter alone               after `PUSHDOWN_THRESHOLD` entries, since the operators above may want only the first rows
+//!   the columns for a DELETE     likewise; without a filter, only once it has stopped locking (projected.rs)
 //! ```
 //! At each own write of the transaction, a page of rows comes between the pieces of the leaseholders.
 
-use super::{ScanOperator, entry_rows, lock_rows, locks_rows};
+use super::entries::lock_all_rows;
+use super::projected::ProjectedRows;
+use super::{ScanOperator, entry_rows, locks_rows};
 use crate::Row;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
+use crate::program::{ProgramNode, ProgramOp};
 use crate::pushdown;
+use crate::settings::DEFAULT_BATCH_ROWS;
 use bytes::Bytes;
 use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Scan;
@@ -56,6 +61,8 @@ pub enum EvaluationSite {
         pieces: Box<PushdownScan>,
         /// Whether they aggregate, too.
         aggregates: bool,
+        /// Set if they send columns in place of stored rows.
+        projected: Option<Box<ProjectedRows>>,
     },
     /// The gateway, for all spans that are left.
     Declined,
@@ -74,10 +81,18 @@ impl EvaluationSite {
     }
 
     /// Whether the leaseholders are at work, or should be asked now.
-    pub fn should_push_down(&self, scan: &Scan, is_grouped: bool, context: &Context<'_>) -> bool {
+    pub fn should_push_down(&self, scan: &Scan, layout: &ScanLayout, is_grouped: bool, context: &Context<'_>) -> bool {
         match self {
             EvaluationSite::Gateway(read) if is_grouped => {
                 *read > 0 || (scan.is_full_scan() && context.env.outer.is_empty())
+            }
+            EvaluationSite::Gateway(0) => false,
+            EvaluationSite::Gateway(read) if layout.projection.is_some() => {
+                // Small batches are set to try columns on small tables.
+                let batch_rows = context.env.settings.derived().column_batch_rows;
+                let is_long = *read >= PUSHDOWN_THRESHOLD || (1..DEFAULT_BATCH_ROWS).contains(&batch_rows);
+                // Without a filter, one request reads and locks a page.
+                is_long && (scan.filter.is_some() || !locks_rows(scan, context))
             }
             EvaluationSite::Gateway(read) => *read >= PUSHDOWN_THRESHOLD,
             EvaluationSite::Leaseholders { .. } => true,
@@ -89,17 +104,22 @@ impl EvaluationSite {
     /// The next piece of the first of `spans`. On `None`, the gateway continues with the spans left in `spans`.
     pub async fn next(
         &mut self,
-        scan: &Scan,
-        layout: &ScanLayout,
+        tree: &ProgramNode,
         grouping: Option<FragmentGrouping<'_>>,
         spans: &mut VecDeque<Span>,
         context: &mut Context<'_>,
     ) -> Result<Option<ScanOutput>> {
+        let ProgramOp::Scan(scan, layout) = &tree.step else { return Ok(None) };
         if let EvaluationSite::Offering { .. } = self {
             *self = EvaluationSite::Offered(std::mem::take(spans));
         }
         if let (EvaluationSite::Gateway(read), Some(span)) = (&*self, spans.front()) {
-            let program = context.program.plan.room.provide(|| {
+            let room = &context.program.plan.room;
+            let projected = room.provide(|| ProjectedRows::new(tree, context).map(Box::new));
+            let program = room.provide(|| {
+                if let Some(projected) = &projected {
+                    return Some((projected.program(), false));
+                }
                 let of = |grouping| {
                     Some((pushdown::build_pushdown_program(scan, layout, grouping, context.env)?, grouping.is_some()))
                 };
@@ -111,15 +131,24 @@ impl EvaluationSite {
                     pieces.expect_full_scan(context.client);
                 }
                 spans.pop_front();
-                *self = EvaluationSite::Leaseholders { pieces, aggregates };
+                *self = EvaluationSite::Leaseholders { pieces, aggregates, projected };
             } else if *read >= PUSHDOWN_THRESHOLD {
                 *self = EvaluationSite::Declined;
             }
         }
-        let EvaluationSite::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
+        let EvaluationSite::Leaseholders { pieces, aggregates, projected } = self else { return Ok(None) };
+        if let Some(projected) = projected
+            && let Some(rows) = projected.next(scan, layout, context).await?
+        {
+            return Ok(Some(ScanOutput::Rows(rows)));
+        }
         match next_piece(pieces, scan, layout, context).await? {
             ScanPiece::Rows(rows) => return Ok(Some(ScanOutput::Rows(rows))),
             ScanPiece::Output(output) => {
+                if let Some(projected) = projected {
+                    projected.refill(&output)?;
+                    return Ok(Some(ScanOutput::Rows(Vec::new())));
+                }
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
                     Some(grouping) => ScanOutput::Groups(pushdown::decode_groups(&output, grouping)?),
                     None => ScanOutput::Rows(decode_pushdown_rows(scan, layout, &output, context).await?),
@@ -213,12 +242,8 @@ async fn decode_pushdown_rows(
 ) -> Result<Vec<Row>> {
     let pairs = pushdown::decode_pairs(output)?;
     if locks_rows(scan, context) {
-        let keys: Vec<_> = pairs.iter().map(|(key, _)| key.to_vec()).collect();
-        let (mut keys, mut rows) = (keys.into_iter(), Vec::new());
-        while keys.len() > 0 {
-            rows.extend(lock_rows(scan, layout, &mut keys, usize::MAX, context).await?);
-        }
-        return Ok(rows);
+        let keys = pairs.iter().map(|(key, _)| key.to_vec()).collect();
+        return lock_all_rows(scan, layout, keys, context).await;
     }
     interrupt::spend_and_yield(pairs.len()).await?;
     let decode = |(key, value)| match &layout.covering {
