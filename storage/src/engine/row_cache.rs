@@ -31,6 +31,10 @@ const MAX_VALUE_BYTES: usize = 64 << 10;
 /// keys than this between two batches belong to a load, whose commit has a cursor, and which would displace everything else.
 const MAX_ABSENT_KEYS_PER_BATCH: u32 = 512;
 
+/// More values than this between two batches belong to a long series of reads. If that sweeps over more rows than the cache holds,
+/// each copy costs an eviction and is never used. So from here on, only a key that was missed before is cached.
+const MAX_FIRST_MISSES_PER_BATCH: u32 = 512;
+
 /// The cache lends its bytes in steps of one part in so many, and always keeps some of these parts.
 const LOAN_STEPS: u64 = 128;
 const KEPT_LOAN_STEPS: u64 = LOAN_STEPS / 4;
@@ -57,6 +61,8 @@ pub(super) struct RowCache {
     filling: RwLock<()>,
     /// The absent keys that were cached since the last batch began.
     absent_keys: AtomicU32,
+    /// The values that were admitted since then at their first miss.
+    first_misses: AtomicU32,
     /// The bytes that the row cache and the segment cache share.
     budget: u64,
     /// The part of the budget that the segment cache has borrowed.
@@ -73,6 +79,7 @@ impl RowCache {
             values,
             filling: RwLock::new(()),
             absent_keys: AtomicU32::new(0),
+            first_misses: AtomicU32::new(0),
             budget: bytes,
             lent: Mutex::new(0),
         }
@@ -102,6 +109,15 @@ impl RowCache {
         self.values.get(key).filter(|(since, _)| *since <= batch).map(|(_, value)| value)
     }
 
+    /// Counts a missed value, and returns whether it is worth caching even if it was never missed before.
+    pub fn admits_first_miss(&self) -> bool {
+        let is_admitted = self.first_misses.load(Ordering::Relaxed) < MAX_FIRST_MISSES_PER_BATCH;
+        if is_admitted {
+            self.first_misses.fetch_add(1, Ordering::Relaxed);
+        }
+        is_admitted
+    }
+
     /// Caches the value that was read for `key` as of `batch`, if that is still the newest state.
     pub fn fill(&self, key: &[u8], value: Option<&Bytes>, batch: u64, is_newest: impl FnOnce() -> bool) {
         match value {
@@ -120,6 +136,7 @@ impl RowCache {
     /// Waits for readers that are inserting values from before the batch that has just begun.
     pub fn begin_batch(&self) {
         self.absent_keys.store(0, Ordering::Relaxed);
+        self.first_misses.store(0, Ordering::Relaxed);
         drop(self.filling.write());
     }
 

@@ -170,7 +170,7 @@ pub struct LsmEngine {
     views: Arc<OpenViews>,
     /// A cache of the newest values of the data keyspace.
     recall: Arc<RowCache>,
-    /// The keys that requests for many have recently missed in it.
+    /// The keys that requests for many, or long series of reads, have recently missed in it.
     missed_keys: RecentMisses,
     segments: Arc<SegmentCache>,
     dead_spans: DeadSpans,
@@ -408,7 +408,9 @@ impl Engine for LsmEngine {
                 LookupResult::Value(value) => value,
                 LookupResult::Nothing => None,
             };
-            if let Some(recall) = recall {
+            if let Some(recall) = recall
+                && (value.is_none() || recall.admits_first_miss() || self.note_cache_miss(key))
+            {
                 recall.fill(key, value.as_ref(), batch, || self.begun.load(Ordering::Acquire) == batch);
             }
             return Ok(value);

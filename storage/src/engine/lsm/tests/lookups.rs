@@ -189,3 +189,17 @@ fn a_key_is_worth_caching_from_its_second_miss() {
     assert_eq!(repeated(), 0);
     assert!(repeated() > 900);
 }
+
+#[test]
+fn a_long_series_of_reads_caches_only_the_keys_that_it_repeats() {
+    let directory = tempfile::tempdir().unwrap();
+    let engine = open(&directory, 64 << 20);
+    write_block(&engine, &mut Model::new(), 1..2_000, 1);
+    engine.persist().unwrap();
+    let is_cached_by_a_lookup = |number: &_| {
+        assert!(engine.get(Keyspace::Data, &key(*number)).unwrap().is_some());
+        engine.cached(&key(*number)).is_some()
+    };
+    assert_eq!((1..2_000).filter(is_cached_by_a_lookup).count(), 512);
+    assert!((1..2_000).filter(is_cached_by_a_lookup).count() > 1_800);
+}
