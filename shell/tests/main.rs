@@ -15,6 +15,7 @@ mod demo;
 mod faults;
 mod files;
 mod forming;
+mod habits;
 mod import;
 mod manual;
 mod migrate;
