@@ -23,6 +23,8 @@ mod nodes;
 mod operating;
 #[cfg(target_os = "linux")]
 mod prompt;
+#[cfg(target_os = "linux")]
+mod safety;
 mod scale;
 #[cfg(target_os = "linux")]
 mod screen;
