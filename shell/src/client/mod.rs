@@ -21,6 +21,7 @@ mod remote;
 mod revocable;
 mod wire;
 
+pub(crate) use address::TargetControl;
 pub use address::{TargetAddress, is_url};
 pub use column::{Column, ColumnKind};
 pub(crate) use embedded::run_trial_copy;

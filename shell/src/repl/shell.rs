@@ -2,6 +2,7 @@
 
 use super::data::{FileTables, exit_removing};
 use super::demo::DemoControl;
+use super::meta::target::TargetState;
 use super::output::Output;
 use super::schema::Schema;
 use super::settings::ShellSettings;
@@ -65,6 +66,8 @@ pub struct Shell {
     pub(super) restricted: Option<String>,
     /// The files that statements have named.
     pub(super) files: FileTables,
+    /// The state of `.open` and `.save`.
+    pub(super) targets: TargetState,
 }
 
 impl Shell {
@@ -98,6 +101,7 @@ impl Shell {
             edited: None,
             restricted: None,
             files: FileTables::default(),
+            targets: TargetState::default(),
         };
         shell.reconnect(None)?;
         Ok(shell)

@@ -2,7 +2,6 @@
 //! that takes the statement as its input. Any other backslash command only interrupts it.
 
 use super::lex::{Token, TokenKind, tokenize, top_level_tokens};
-use super::safety::name;
 
 /// Commands that may follow an unfinished statement, and decide what becomes of it.
 const BUFFER_CONSUMING_COMMANDS: [&str; 7] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q", "\\quit"];
@@ -192,7 +191,20 @@ pub fn single_source_table(sql: &str) -> Option<String> {
         }
         _ => return None,
     };
-    name(&words, at + usize::from(is(at, &["only"])), sql)
+    qualified_name(&words, at + usize::from(is(at, &["only"])), sql)
+}
+
+/// The name that begins with the word `at`, with its qualification, as written.
+fn qualified_name(words: &[Token], at: usize, sql: &str) -> Option<String> {
+    let is_name = |at: usize| words.get(at).is_some_and(|piece| piece.token != TokenKind::Symbol);
+    if !is_name(at) {
+        return None;
+    }
+    let mut last = at;
+    while words.get(last + 1).is_some_and(|piece| piece.text(sql) == ".") && is_name(last + 2) {
+        last += 2;
+    }
+    Some(words[at..=last].iter().map(|piece| piece.text(sql)).collect())
 }
 
 #[cfg(test)]

@@ -27,6 +27,7 @@ mod relation;
 mod routines;
 mod set;
 mod syntax;
+pub(super) mod target;
 mod words;
 
 use super::lex::literal;
@@ -157,6 +158,9 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
         ("\\watch", args) => last::watch(shell, args)?,
         ("\\e" | "\\edit", [] | [_]) => shell.edit(first.map(path).as_deref())?,
         (".import", args) => import::run(shell, args)?,
+        (".open", [] | [_]) => target::open(shell, first)?,
+        (".save", [directory]) => target::save(shell, directory)?,
+        (".backup", [directory]) => target::backup(shell, directory)?,
         ("\\restrict", [key]) => shell.restricted = Some((*key).to_owned()),
         ("\\demo", args) => demo(shell, args)?,
         (_, args) => shell.with_pager(|shell| run_display_command(shell, name, args))?,
