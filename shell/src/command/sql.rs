@@ -1,5 +1,9 @@
 //! `quorate sql`: the shell, on memory, a directory or a server.
 
+mod target;
+
+pub(super) use target::ShellTarget;
+
 use super::target::OpenedTarget;
 use super::{CommandContext, non_empty_env_var, runtime, units};
 use crate::client::TargetAddress;
@@ -9,6 +13,7 @@ use crate::repl::{ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, histo
 use clap::Args;
 use quorate::sql::types::Encoding;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::Runtime;
 
@@ -25,7 +30,7 @@ const SERVER_ENV_VARS: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct SqlArgs {
-    /// Directory, or URL or connection string of a server; in memory if left out
+    /// Directory, or URL or connection string of a server; in memory if left out or :memory:
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: Option<String>,
     /// Run a statement or meta-command and exit (repeatable; before files)
@@ -37,6 +42,9 @@ pub struct SqlArgs {
     /// Format of results; box on a terminal, else table
     #[arg(long, value_enum, env = "QUORATE_FORMAT", help_heading = "Session")]
     format: Option<Format>,
+    /// In the formats json and jsonl, write arrays as arrays instead of strings
+    #[arg(long, help_heading = "Session")]
+    json_arrays: bool,
     /// Set a variable, for :NAME and :'NAME' (repeatable)
     #[arg(
         long = "set",
@@ -92,20 +100,29 @@ impl SqlArgs {
 
 /// Runs the shell.
 pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
-    let runtime = runtime()?;
+    let runtime = Arc::new(runtime()?);
     let interactive = context.terminal.stdin && args.execute.is_empty() && args.file.is_empty();
-    let address = match TargetAddress::parse(args.target.as_deref().filter(|target| !target.is_empty())) {
-        TargetAddress::Memory if SERVER_ENV_VARS.into_iter().any(|name| non_empty_env_var(name).is_some()) => {
+    let address = match args.target.as_deref().filter(|target| !target.is_empty()) {
+        Some(target) => TargetAddress::parse_for_shell(target),
+        None if SERVER_ENV_VARS.into_iter().any(|name| non_empty_env_var(name).is_some()) => {
             TargetAddress::Url(String::new())
         }
-        address => address,
+        None => TargetAddress::Memory,
     };
     let opened = OpenedTarget::open(&runtime, &address)?;
-    if interactive && !context.global.quiet {
-        eprintln!("quorate {} · {}   (\\? for help)", env!("CARGO_PKG_VERSION"), opened.greeting);
+    if interactive {
+        context.print_progress(&format!(
+            "quorate {} · {}   (\\? for help)",
+            env!("CARGO_PKG_VERSION"),
+            opened.greeting
+        ));
+    } else if opened.is_new && context.terminal.stderr {
+        // The name may be a typing error. Without a terminal nobody is there to notice, and logs stay empty.
+        context.print_progress(&format!("quorate: {}", opened.greeting));
     }
-    let done = run_session(context, &args, &runtime, &opened, interactive);
-    let closed = opened.close(&runtime);
+    let target = Arc::new(ShellTarget::new(context, runtime.clone(), opened));
+    let done = run_session(context, &args, &runtime, &target, interactive);
+    let closed = target.present().close(&runtime);
     done.and(closed)
 }
 
@@ -113,11 +130,14 @@ fn run_session(
     context: &CommandContext,
     args: &SqlArgs,
     runtime: &Runtime,
-    opened: &OpenedTarget,
+    target: &Arc<ShellTarget>,
     interactive: bool,
 ) -> Result<(), Failure> {
     let options = args.options(context, interactive);
-    let mut shell = Shell::connect(runtime.handle().clone(), opened.connector.clone(), options, context.terminal)?;
+    let connector = target.present().connector.clone();
+    let mut shell = Shell::connect(runtime.handle().clone(), connector, options, context.terminal)?;
+    shell.set_target_control(target.clone());
+    shell.set_json_arrays(args.json_arrays);
     shell.set_encoding(args.encoding.unwrap_or_default());
     for (name, value) in &args.variables {
         shell.set_variable(name, value).map_err(|error| Failure { exit: ExitStatus::Usage, ..error.into() })?;

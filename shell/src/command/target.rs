@@ -6,7 +6,7 @@ use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConne
 use crate::exit::{ExitStatus, Failure};
 use crate::repl::detect_binary_file;
 use std::io::{self, IsTerminal as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tokio::runtime::Runtime;
 
@@ -29,28 +29,52 @@ pub(super) struct OpenedTarget {
     pub(super) connector: Arc<dyn Connector>,
     alone: Option<Arc<SingleNode>>,
     pub(super) greeting: String,
+    /// Whether its node is another process.
+    pub(super) is_remote: bool,
+    /// The canonical path of the directory in which this process keeps the data.
+    pub(super) directory: Option<PathBuf>,
+    /// Whether the directory had no database before.
+    pub(super) is_new: bool,
 }
 
 impl OpenedTarget {
     /// Opens a target. A directory whose node runs is reached through that node.
     pub(super) fn open(runtime: &Runtime, address: &TargetAddress) -> Result<OpenedTarget, Failure> {
         match address {
-            TargetAddress::Memory => {
-                OpenedTarget::open_embedded(runtime, None, "data is in memory and is lost on exit".to_owned())
-            }
+            TargetAddress::Memory => OpenedTarget::open_embedded(runtime, None),
             TargetAddress::Url(url) => OpenedTarget::connect_remote(url, &non_empty_env_var),
             TargetAddress::Directory(path) if path.is_file() => Err(not_a_directory_error(path)),
             TargetAddress::Directory(path) => match LocalNode::find(path) {
                 Some(place) => OpenedTarget::connect_to_local_node(&place),
-                None => OpenedTarget::open_embedded(runtime, Some(path), format!("data is kept in {}", path.display())),
+                None => OpenedTarget::open_embedded(runtime, Some(path)),
             },
         }
     }
 
-    fn open_embedded(runtime: &Runtime, directory: Option<&Path>, greeting: String) -> Result<OpenedTarget, Failure> {
+    /// A cluster that runs in this process, and that its owner closes.
+    pub(super) fn of_local_cluster(connector: Arc<dyn Connector>) -> OpenedTarget {
+        OpenedTarget {
+            connector,
+            alone: None,
+            greeting: String::new(),
+            is_remote: false,
+            directory: None,
+            is_new: false,
+        }
+    }
+
+    fn open_embedded(runtime: &Runtime, directory: Option<&Path>) -> Result<OpenedTarget, Failure> {
+        let is_new = directory.is_some_and(|path| !path.join("FORMAT").exists());
+        let greeting = match directory {
+            None => "data is in memory and is lost on exit".to_owned(),
+            Some(path) if is_new => format!("created a new database in {}", path.display()),
+            Some(path) => format!("data is kept in {}", path.display()),
+        };
         let alone = runtime.block_on(SingleNode::open(directory)).map_err(|error| Failure::from_start_error(&error))?;
         let alone = Arc::new(alone);
-        Ok(OpenedTarget { connector: Arc::new(LocalConnector::new(alone.clone())), alone: Some(alone), greeting })
+        let connector = Arc::new(LocalConnector::new(alone.clone()));
+        let directory = directory.map(|path| path.canonicalize().unwrap_or_else(|_| path.to_owned()));
+        Ok(OpenedTarget { connector, alone: Some(alone), greeting, is_remote: false, directory, is_new })
     }
 
     /// Reaches the node that runs in a directory.
@@ -65,11 +89,18 @@ impl OpenedTarget {
             .map_err(|why| Failure::new(ExitStatus::Usage, format!("the connection string cannot be used: {why}")))?;
         let connector = connector.with_password_prompt(io::stderr().is_terminal());
         let greeting = format!("connected to {}", connector.describe());
-        Ok(OpenedTarget { connector: Arc::new(connector), alone: None, greeting })
+        Ok(OpenedTarget {
+            connector: Arc::new(connector),
+            alone: None,
+            greeting,
+            is_remote: true,
+            directory: None,
+            is_new: false,
+        })
     }
 
     /// Closes the database, if this process has opened it.
-    pub(super) fn close(self, runtime: &Runtime) -> Result<(), Failure> {
+    pub(super) fn close(&self, runtime: &Runtime) -> Result<(), Failure> {
         match &self.alone {
             Some(alone) => runtime.block_on(alone.close()).map_err(|error| Failure::from_start_error(&error)),
             None => Ok(()),

@@ -2,14 +2,17 @@
 //! process.
 //!
 //! `store.rs` and `aws.rs` read the flags of a store; `statement.rs` runs a statement with its progress bar;
-//! `inspect.rs` is `list`, `verify` and `expire`, which need no cluster.
+//! `inspect.rs` is `list`, `verify` and `expire`, which need no cluster; `copy.rs` serves the shell.
 
 mod aws;
 pub mod check;
+mod copy;
 mod inspect;
 pub mod restore;
 mod statement;
 mod store;
+
+pub(super) use copy::CopySource;
 
 use super::units::pluralize;
 use super::{CommandContext, runtime, units};

@@ -9,7 +9,8 @@ use super::local::{DataLocation, LocalCluster};
 use super::playground::Playground;
 use super::ports::try_bind;
 use super::relay::NodeGeography;
-use super::sql::{run_interactive, run_scripts};
+use super::sql::{ShellTarget, run_interactive, run_scripts};
+use super::target::OpenedTarget;
 use super::web::{DEFAULT_HTTP_PORT, HttpAddress};
 use super::{CommandContext, runtime};
 use crate::exit::{ExitStatus, Failure};
@@ -132,7 +133,7 @@ impl NodeGeography for DemoRegions {
 pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
     args.check_addresses()?;
     let keeping = crate::allocator::enforce_memory_budget(quorate::node::MemoryBudget::LEAST);
-    let runtime = runtime()?;
+    let runtime = Arc::new(runtime()?);
     runtime.spawn(keeping);
     let count = usize::try_from(args.nodes).unwrap_or(1);
     let keep = match &args.dir {
@@ -166,6 +167,8 @@ pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
         };
         let shell = Shell::connect(runtime.handle().clone(), cluster.clone(), options, context.terminal)?;
         let mut shell = shell.with_demo(control.clone());
+        let opened = OpenedTarget::of_local_cluster(cluster.clone());
+        shell.set_target_control(Arc::new(ShellTarget::new(context, runtime.clone(), opened)));
         let done = run_shell(&mut shell, &args, interactive);
         shell.close();
         done
