@@ -17,6 +17,8 @@ use std::ops::Range;
 const COLUMN_OVERHEAD: usize = 3;
 /// The least width of a column of text, if others can be left out to make room.
 const MIN_CUT_WIDTH: usize = 12;
+/// Other columns are left out to keep a word or a name of this width whole.
+const MAX_CUT_WORD_WIDTH: usize = 16;
 /// The least width of a column of text, if all columns must be shown.
 const MIN_WRAPPED_WIDTH: usize = 6;
 /// Words up to this width are kept whole before any column gets room for more than one word.
@@ -74,10 +76,15 @@ pub(super) fn grid_width(widths: &[usize]) -> usize {
 
 /// The widths of the columns that are shown, and the columns that are left out. `None` if no grid fits into `most`.
 pub(super) fn fit_columns(demands: &[Demand], most: usize, fit: Fit) -> Option<(Vec<usize>, Range<usize>)> {
-    let floor = if fit == Fit::Cut { MIN_CUT_WIDTH } else { MIN_WRAPPED_WIDTH };
-    // Two columns hold any character.
-    let least = |demand: &Demand| demand.content.min(floor).max(demand.rigid).max(demand.full.min(2));
+    let least = |demand: &Demand| {
+        let text = if fit == Fit::Cut { demand.word.clamp(MIN_CUT_WIDTH, MAX_CUT_WORD_WIDTH) } else { MIN_WRAPPED_WIDTH };
+        // Two columns hold any character.
+        demand.content.min(text).max(demand.rigid).max(demand.full.min(2))
+    };
     let mut widths: Vec<usize> = demands.iter().map(least).collect();
+    if widths.iter().any(|width| grid_width(&[*width]) > most) {
+        return None;
+    }
 
     // Leave out columns. One column of `…` stands for them.
     let (mut hidden, mut room) = (0..0, most);

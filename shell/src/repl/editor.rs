@@ -7,8 +7,9 @@ use super::schema::Schema;
 use super::split::is_complete;
 use nu_ansi_term::{Color, Style};
 use reedline::{
-    ColumnarMenu, DefaultHinter, EditCommand, Emacs, KeyCode, KeyModifiers, MenuBuilder, Reedline, ReedlineEvent,
-    ReedlineMenu, ValidationResult, Validator, default_emacs_keybindings,
+    ColumnarMenu, DefaultHinter, EditCommand, EditMode, Emacs, KeyCode, KeyModifiers, MenuBuilder, Reedline,
+    ReedlineEvent, ReedlineMenu, ValidationResult, Validator, Vi, default_emacs_keybindings,
+    default_vi_insert_keybindings, default_vi_normal_keybindings, default_vi_visual_keybindings,
 };
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -17,15 +18,8 @@ const COMPLETION_MENU_NAME: &str = "completion";
 
 /// An editor that completes names of `schema` and remembers what was typed in `history`.
 pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color: bool) -> Reedline {
-    let mut keys = default_emacs_keybindings();
-    let complete = vec![ReedlineEvent::Menu(COMPLETION_MENU_NAME.to_owned()), ReedlineEvent::MenuNext];
-    keys.add_binding(KeyModifiers::NONE, KeyCode::Tab, ReedlineEvent::UntilFound(complete));
-    keys.add_binding(KeyModifiers::SHIFT, KeyCode::BackTab, ReedlineEvent::MenuPrevious);
-    let newline = ReedlineEvent::Edit(vec![EditCommand::InsertNewline]);
-    keys.add_binding(KeyModifiers::ALT, KeyCode::Enter, newline);
     let menu = ColumnarMenu::default().with_name(COMPLETION_MENU_NAME).with_columns(4).with_column_padding(2);
     let mut editor = Reedline::create()
-        .with_edit_mode(Box::new(Emacs::new(keys)))
         .with_validator(Box::new(StatementValidator))
         .with_highlighter(Box::new(SqlHighlighter { enabled: color }))
         .with_completer(Box::new(NameCompleter { schema }))
@@ -43,6 +37,21 @@ pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color
         Err(error) => tracing::warn!(%error, "what is typed will not be remembered"),
     }
     editor
+}
+
+/// The keys of vi or of Emacs, with those for completion and for a new line.
+pub(super) fn edit_mode(is_vi: bool) -> Box<dyn EditMode> {
+    let mut keys = if is_vi { default_vi_insert_keybindings() } else { default_emacs_keybindings() };
+    let complete = vec![ReedlineEvent::Menu(COMPLETION_MENU_NAME.to_owned()), ReedlineEvent::MenuNext];
+    keys.add_binding(KeyModifiers::NONE, KeyCode::Tab, ReedlineEvent::UntilFound(complete));
+    keys.add_binding(KeyModifiers::SHIFT, KeyCode::BackTab, ReedlineEvent::MenuPrevious);
+    let newline = ReedlineEvent::Edit(vec![EditCommand::InsertNewline]);
+    keys.add_binding(KeyModifiers::ALT, KeyCode::Enter, newline);
+    if is_vi {
+        Box::new(Vi::new(keys, default_vi_normal_keybindings(), default_vi_visual_keybindings()))
+    } else {
+        Box::new(Emacs::new(keys))
+    }
 }
 
 /// Enter runs complete statements and meta-commands, and makes a new line otherwise.

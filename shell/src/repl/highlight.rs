@@ -1,6 +1,6 @@
 //! Syntax highlighting at the prompt.
 
-use super::complete::KEYWORDS;
+use super::complete::is_keyword;
 use super::lex::{TokenKind, tokenize};
 use super::split::is_meta;
 use nu_ansi_term::{Color, Style};
@@ -37,17 +37,12 @@ fn style(token: TokenKind, text: &str) -> Style {
     }
 }
 
-fn is_keyword(text: &str) -> bool {
-    KEYWORDS.binary_search(&text.to_uppercase().as_str()).is_ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn keywords_are_sorted_and_found_in_any_case() {
-        assert!(KEYWORDS.is_sorted());
+    fn keywords_are_found_in_any_case() {
         assert!(is_keyword("select") && is_keyword("Where") && !is_keyword("accounts"));
     }
 

@@ -1,9 +1,8 @@
 //! The read-and-run loop at a terminal.
 
-use super::editor::editor;
+use super::editor::{edit_mode, editor};
 use super::prompt::StatusPrompt;
 use super::run::StopReason;
-use super::schema::Schema;
 use super::script::Script;
 use super::shell::Shell;
 use super::split::is_complete;
@@ -19,10 +18,11 @@ use std::path::PathBuf;
 pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failure> {
     let mut editor = editor(shell.schema.clone(), history, shell.terminal.color_stdout());
     loop {
-        refresh_completions(shell);
-        let prompt = StatusPrompt::new(&shell.database, shell.status());
-        let signal = take_edited_statement(shell, &mut editor)
-            .map_or_else(|| editor.read_line(&prompt), |text| Ok(Signal::Success(text)));
+        editor = editor.with_edit_mode(edit_mode(shell.settings.vi_keys));
+        let signal = match take_edited_statement(shell, &mut editor) {
+            Some(text) => Ok(Signal::Success(text)),
+            None => read_line(shell, &mut editor),
+        };
         match signal
             .map_err(|error| Failure::new(ExitStatus::Failed, format!("the terminal cannot be read: {error}")))?
         {
@@ -34,6 +34,26 @@ pub fn interact(shell: &mut Shell, history: Option<PathBuf>) -> Result<(), Failu
             _ => {}
         }
     }
+}
+
+/// Reads at the prompt, while completion has the session.
+fn read_line(shell: &mut Shell, editor: &mut Reedline) -> std::io::Result<Signal> {
+    let prompt = StatusPrompt::new(&shell.database, shell.status());
+    let is_in_transaction = |shell: &Shell| {
+        shell.connection.as_ref().is_some_and(|session| !session.is_closed() && session.status() == PromptStatus::Open)
+    };
+    let was_in_transaction = is_in_transaction(shell);
+    shell.lend_session();
+    let signal = editor.read_line(&prompt);
+    shell.take_session_back();
+
+    // The statement was meant for that transaction, so it must not run in a new session.
+    if was_in_transaction && !is_in_transaction(shell) && matches!(signal, Ok(Signal::Success(_))) {
+        let error = SqlError::connection_error("the transaction was lost while the line was typed");
+        shell.show_error(&error.with_hint("The line was not run."), None);
+        return Ok(Signal::Success(String::new()));
+    }
+    signal
 }
 
 /// Runs what was typed, statement by statement, up to the first error.
@@ -70,21 +90,4 @@ fn take_edited_statement(shell: &mut Shell, editor: &mut Reedline) -> Option<Str
         tracing::warn!(%error, "the edited statement will not be remembered");
     }
     Some(text)
-}
-
-/// Reads the names for completion again, if they may have changed.
-fn refresh_completions(shell: &mut Shell) {
-    let idle = matches!(shell.status(), PromptStatus::Idle | PromptStatus::Unknown);
-    if !shell.schema().stale || !idle {
-        return;
-    }
-    let runtime = shell.runtime.clone();
-    let Some(connection) = shell.connection.as_mut().filter(|connection| !connection.is_closed()) else { return };
-    match runtime.block_on(Schema::read(connection.as_mut())) {
-        Ok(fresh) => *shell.schema() = fresh,
-        Err(error) => {
-            tracing::debug!(error = error.message, "names for completion were not read");
-            shell.schema().stale = false;
-        }
-    }
 }
