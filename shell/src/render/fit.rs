@@ -77,7 +77,8 @@ pub(super) fn grid_width(widths: &[usize]) -> usize {
 /// The widths of the columns that are shown, and the columns that are left out. `None` if no grid fits into `most`.
 pub(super) fn fit_columns(demands: &[Demand], most: usize, fit: Fit) -> Option<(Vec<usize>, Range<usize>)> {
     let least = |demand: &Demand| {
-        let text = if fit == Fit::Cut { demand.word.clamp(MIN_CUT_WIDTH, MAX_CUT_WORD_WIDTH) } else { MIN_WRAPPED_WIDTH };
+        let text =
+            if fit == Fit::Cut { demand.word.clamp(MIN_CUT_WIDTH, MAX_CUT_WORD_WIDTH) } else { MIN_WRAPPED_WIDTH };
         // Two columns hold any character.
         demand.content.min(text).max(demand.rigid).max(demand.full.min(2))
     };

@@ -7,7 +7,7 @@ use super::schema::Schema;
 use super::split::is_complete;
 use nu_ansi_term::{Color, Style};
 use reedline::{
-    ColumnarMenu, DefaultHinter, EditCommand, EditMode, Emacs, KeyCode, KeyModifiers, MenuBuilder, Reedline,
+    ColumnarMenu, DefaultHinter, EditCommand, EditMode, Emacs, InputMode, KeyCode, KeyModifiers, MenuBuilder, Reedline,
     ReedlineEvent, ReedlineMenu, ValidationResult, Validator, Vi, default_emacs_keybindings,
     default_vi_insert_keybindings, default_vi_normal_keybindings, default_vi_visual_keybindings,
 };
@@ -18,7 +18,11 @@ const COMPLETION_MENU_NAME: &str = "completion";
 
 /// An editor that completes names of `schema` and remembers what was typed in `history`.
 pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color: bool) -> Reedline {
-    let menu = ColumnarMenu::default().with_name(COMPLETION_MENU_NAME).with_columns(4).with_column_padding(2);
+    let menu = ColumnarMenu::default()
+        .with_name(COMPLETION_MENU_NAME)
+        .with_input_mode(InputMode::FullBuffer)
+        .with_columns(4)
+        .with_column_padding(2);
     let mut editor = Reedline::create()
         .with_validator(Box::new(StatementValidator))
         .with_highlighter(Box::new(SqlHighlighter { enabled: color }))

@@ -8,7 +8,11 @@ use quorate::sql::catalog::quote_ident;
 /// Leaves out the functions that only implement operators, aggregates and types. 2275 is `cstring`, 2281 `internal`.
 const CALLABLE_FUNCTION_CONDITION: &str = "(o.oid >= 16384 OR o.oid NOT IN (SELECT oprcode::oid FROM pg_operator) \
     AND NOT (proargtypes::oid[] || prorettype) && ARRAY[2275, 2281]::oid[] \
-    AND proname !~ '(send|larger|smaller|canonical|subdiff)$|_(cmp|accum|combine)|^(int|float)[248][^rm]')";
+    AND proname !~ '(send|larger|smaller|canonical|subdiff|typmodin|cmp)$|_(cmp|accum|combine)|^(int|float)[248][^rm]')";
+
+/// Leaves out arrays, pseudo-types and the row types of tables.
+const COLUMN_TYPE_CONDITION: &str = "typcategory NOT IN ('A', 'P', 'X', 'Z') \
+    AND (typrelid = 0 OR typrelid IN (SELECT oid FROM pg_class WHERE relkind = 'c'))";
 
 /// A kind of object in the catalog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,11 +70,7 @@ impl Kind {
             Kind::Index => ("pg_class", "rel", "relkind IN ('i', 'I')"),
             Kind::Sequence => ("pg_class", "rel", "relkind = 'S'"),
             Kind::Function => ("pg_proc", "pro", CALLABLE_FUNCTION_CONDITION),
-            Kind::Type => (
-                "pg_type",
-                "typ",
-                "typcategory NOT IN ('A', 'P', 'X', 'Z') AND (typrelid = 0 OR typrelid IN (SELECT oid FROM pg_class WHERE relkind = 'c'))",
-            ),
+            Kind::Type => ("pg_type", "typ", COLUMN_TYPE_CONDITION),
             Kind::Schema => return "SELECT nspname FROM pg_namespace WHERE nspname !~ '^pg_(temp|toast)'".to_owned(),
             Kind::Role => return "SELECT rolname FROM pg_roles".to_owned(),
             Kind::Database => return "SELECT datname FROM pg_database WHERE datallowconn".to_owned(),

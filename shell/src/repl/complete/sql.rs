@@ -2,7 +2,7 @@
 
 use super::catalog::{Kind, objects, schema_prefixes, setting_values};
 use super::files::paths_in_string;
-use super::keywords::{CONNECTIVES, KEYWORDS, VERBS, is_keyword};
+use super::keywords::{BRANCH_WORDS, CONNECTIVES, KEYWORDS, SUCCESSORS, VERBS, is_keyword};
 use super::scope::{Source, Statement, Word};
 use super::{Candidate, Choice, significant_words, words};
 use crate::repl::lex::TokenKind;
@@ -51,7 +51,14 @@ impl Place<'_> {
             choice.offer(&|_| setting_values(statement.catalog, &statement.name(self.at - 2).unwrap_or_default()));
         } else if let Some(kind) = kind {
             self.offer_objects(choice, kind);
+        } else if let Some((_, next)) = SUCCESSORS.iter().find(|(previous, _)| self.follows(1, previous)) {
+            choice.offer(&|_| words(next, "keyword"));
+            // ALTER TABLE may leave out the word COLUMN.
+            self.offer_expressions(choice);
         } else if self.follows_operand() {
+            if (0..self.at).any(|at| statement.is(at, "CASE MERGE")) {
+                choice.offer_with_next(&|_| words(BRANCH_WORDS, "keyword"));
+            }
             choice.offer_once_begun(&|_| words(CONNECTIVES, "keyword"));
         } else {
             self.offer_expressions(choice);
@@ -65,40 +72,42 @@ impl Place<'_> {
     fn expected_kind(&self) -> Option<Kind> {
         let (statement, at) = (&self.statement, self.at);
         let level = statement.levels(at).into_iter().next()?;
+        let is_cast = self.follows(1, ":") && self.follows(2, ":")
+            || self.follows(1, "AS") && statement.follows(level.start, 2, "CAST");
+        let is_table = statement.source_positions(level.clone()).contains(&at)
+            || self.follows(1, "REFERENCES")
+            || at == 1 && self.follows(1, "ANALYZE LOCK TRUNCATE VACUUM");
+        let is_setting = self.follows(1, "SET RESET SHOW LOCAL SESSION")
+            && (statement.is(0, "SET RESET SHOW")
+                || statement.is(1, "SYSTEM ROLE USER DATABASE") && statement.is(0, "ALTER"));
+        let is_role = self.follows(1, "TO FROM") && (statement.is(0, "GRANT REVOKE") || self.follows(2, "OWNER"));
+        let cases = [
+            (is_cast, Kind::Type),
+            (is_table, Kind::Table),
+            (self.follows(1, "ROLE") && statement.is(0, "SET"), Kind::Role),
+            (is_setting, Kind::Setting),
+            (is_role && !statement.is(0, "SELECT WITH"), Kind::Role),
+            (self.follows(1, "CALL"), Kind::Function),
+            (self.follows(2, "search_path"), Kind::Schema),
+        ];
+        cases.into_iter().find(|(applies, _)| *applies).map(|(_, kind)| kind).or_else(|| self.kind_in_ddl())
+    }
+
+    /// The kind of object that a definition asks for.
+    fn kind_in_ddl(&self) -> Option<Kind> {
+        let (statement, at) = (&self.statement, self.at);
+        let is_query = (0..at).any(|word| statement.is(word, "SELECT WHERE")) && !statement.is(0, "GRANT REVOKE");
+        if is_query || !statement.is(0, "CREATE ALTER DROP GRANT REVOKE COMMENT REFRESH") {
+            return None;
+        }
+        let begins_column = self.follows(2, "ADD")
+            || self.follows(2, "COLUMN") && self.follows(3, "ADD")
+            || self.follows(2, "( ,") && statement.levels(at).len() == 2 && statement.is(0, "CREATE");
+        if self.follows(1, "RETURNS") || begins_column && !self.follows(1, "COLUMN CONSTRAINT FOREIGN PRIMARY") {
+            return Some(Kind::Type);
+        }
         let keyword = (0..at).rfind(|word| !statement.is(*word, "IF EXISTS CONCURRENTLY"))?;
-        let is_query = statement.top_level(level.start..at).into_iter().any(|word| statement.is(word, "SELECT WHERE"));
-        let is_ddl = statement.is(0, "CREATE ALTER DROP GRANT REVOKE COMMENT REFRESH SET") && !is_query;
-        let is_column_list =
-            statement.is(0, "CREATE") && self.follows(2, "( ,") && statement.follows(level.start, 1, "(");
-        Some(match () {
-            () if self.follows(1, ":") && self.follows(2, ":") => Kind::Type,
-            () if self.follows(1, "AS") && statement.follows(level.start, 2, "CAST") => Kind::Type,
-            () if statement.source_positions(level.clone()).contains(&at) => Kind::Table,
-            () if self.follows(1, "TRUNCATE REFERENCES VACUUM LOCK") || at == 1 && self.follows(1, "ANALYZE") => {
-                Kind::Table
-            }
-            () if self.follows(1, "CALL") => Kind::Function,
-            () if statement.is(0, "SET") && self.follows(2, "search_path") => Kind::Schema,
-            () if statement.is(0, "SET RESET SHOW") && self.follows(1, "SET RESET SHOW LOCAL SESSION") => Kind::Setting,
-            () if !is_ddl => return None,
-            () if statement.is(1, "SYSTEM ROLE USER DATABASE") && self.follows(1, "SET RESET") => Kind::Setting,
-            () if self.follows(1, "TO FROM") && (statement.is(0, "GRANT REVOKE") || self.follows(2, "OWNER")) => {
-                Kind::Role
-            }
-            () if is_column_list
-                && statement.name(at - 1).is_some()
-                && !self.follows(1, "PRIMARY FOREIGN CONSTRAINT") =>
-            {
-                Kind::Type
-            }
-            () if self.follows(1, "RETURNS")
-                || self.follows(2, "ADD") && !self.follows(1, "COLUMN PRIMARY FOREIGN CONSTRAINT") =>
-            {
-                Kind::Type
-            }
-            () if self.follows(3, "ADD") && self.follows(2, "COLUMN") => Kind::Type,
-            () => Kind::named(statement.words[keyword].text)?,
-        })
+        Kind::named(statement.words[keyword].text)
     }
 
     /// Whether a complete name or value stands before the place, so that only a keyword can follow.
@@ -165,9 +174,7 @@ impl Place<'_> {
         let with_dot = |alias: Candidate| Candidate { text: alias.text + ".", ..alias };
         let named = || sources.iter().filter(|source| !source.name.is_empty());
         choice.offer(&|_| named().map(|source| with_dot(Candidate::name(source.name.clone(), "table"))).collect());
-        let takes_keyword = self
-            .follows(1, "CREATE ALTER DROP INSERT DELETE GROUP ORDER LEFT RIGHT FULL INNER CROSS IS PRIMARY FOREIGN");
-        if !takes_keyword && !statement.is(0, "BEGIN START SHOW SET ROLLBACK COMMIT DROP") {
+        if !statement.is(0, "BEGIN START SHOW SET ROLLBACK COMMIT DROP") {
             choice.offer_once_begun(&|typed| words(KEYWORDS, "keyword").into_iter().chain(self.calls(typed)).collect());
             choice.offer_once_begun(&|typed| schema_prefixes(statement.catalog, typed));
         }
