@@ -22,7 +22,7 @@ fn a_command_inside_of_a_statement_runs_and_keeps_it() {
 #[test]
 fn a_statement_fails_with_a_command_inside_of_it() {
     let script = "create table t as select 1 as a;\ndelete from t \\echo x \\\\ where a = 2\n;\n\
-                  delete from t -- no\n\\r\n;\ntable t";
+                  delete from t -- no\n\\rr\n;\ntable t";
     let ran = pipe(["sql", "--keep-going", "--format", "raw"], script);
     assert_eq!((ran.out.as_str(), ran.err.matches("42601").count()), ("1\n", 2), "{ran:?}");
 }

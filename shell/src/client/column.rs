@@ -26,6 +26,18 @@ pub struct Column {
     pub kind: ColumnKind,
 }
 
+/// A column of a result, with its type as the catalog identifies it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ColumnType {
+    /// The column's name.
+    pub name: String,
+    /// The OID of its type.
+    pub oid: u32,
+    /// The modifier of its type, or -1.
+    pub typmod: i32,
+}
+
 impl Column {
     /// A column of a type of this database.
     pub fn new(name: impl Into<String>, ty: &Type) -> Column {

@@ -1,6 +1,8 @@
 //! A session in this process: no socket, no messages.
 
-use super::{Canceller, Column, Connection, Connector, ExpectedInput, Notice, PromptStatus, ResultReceiver, SqlError};
+use super::{
+    Canceller, Column, ColumnType, Connection, Connector, ExpectedInput, Notice, PromptStatus, ResultReceiver, SqlError,
+};
 use async_trait::async_trait;
 use quorate::error::{Error, ErrorKind};
 use quorate::session::{
@@ -81,13 +83,15 @@ impl EmbeddedConnection {
         if let Some(error) = failed {
             return Err(SqlError::output_error(&error));
         }
-        let copy = result.map_err(|error| {
-            let error = SqlError::from_session_error(&error);
-            self.closed |= error.kind == super::ErrorKind::Connection;
-            error
-        })?;
-        self.copy = copy;
+        self.copy = result.map_err(|error| self.note_error(&error))?;
         Ok(if self.copy.is_some() { ExpectedInput::CopyIn } else { ExpectedInput::Done })
+    }
+
+    /// Converts an error, and notes if it has ended the session.
+    fn note_error(&mut self, error: &Error) -> SqlError {
+        let error = SqlError::from_session_error(error);
+        self.closed |= error.kind == super::ErrorKind::Connection;
+        error
     }
 }
 
@@ -103,6 +107,19 @@ impl Connection for EmbeddedConnection {
             out.notice(notice).map_err(|error| SqlError::output_error(&error))?;
         }
         Ok(flow)
+    }
+
+    async fn describe(&mut self, sql: &str) -> Result<Vec<ColumnType>, SqlError> {
+        let prepared = self.session.prepare(sql, &[]).await;
+        let synced = self.session.sync().await;
+        let prepared =
+            prepared.and_then(|prepared| synced.map(|()| prepared)).map_err(|error| self.note_error(&error))?;
+        let column_type = |column: &ColumnDesc| ColumnType {
+            name: column.name.to_string(),
+            oid: column.ty.oid(),
+            typmod: column.ty.typmod(),
+        };
+        Ok(prepared.columns.as_deref().unwrap_or_default().iter().map(column_type).collect())
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {

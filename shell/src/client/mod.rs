@@ -23,7 +23,7 @@ mod wire;
 
 pub(crate) use address::TargetControl;
 pub use address::{TargetAddress, is_url};
-pub use column::{Column, ColumnKind};
+pub use column::{Column, ColumnKind, ColumnType};
 pub(crate) use embedded::run_trial_copy;
 pub use embedded::{EmbeddedConnection, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
@@ -127,6 +127,10 @@ impl Canceller {
 pub trait Connection: Send {
     /// Runs one statement.
     async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError>;
+    /// The columns that a statement would return, without running it; empty if it returns no rows.
+    async fn describe(&mut self, _sql: &str) -> Result<Vec<ColumnType>, SqlError> {
+        Err(SqlError::usage_error("this connection cannot describe a statement"))
+    }
     /// Hands over data of COPY FROM STDIN; lines may be cut anywhere.
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError>;
     /// The data are complete.

@@ -4,7 +4,7 @@
 //!
 //! Invariant: a transaction block that is lost fails its next statement, so that the rest never runs outside of it.
 
-use super::{Canceller, Connection, ExpectedInput, PromptStatus, ResultReceiver, SqlError};
+use super::{Canceller, ColumnType, Connection, ExpectedInput, PromptStatus, ResultReceiver, SqlError};
 use async_trait::async_trait;
 use std::sync::{Arc, Weak};
 use tokio::sync::Mutex;
@@ -88,6 +88,12 @@ impl Connection for RevocableConnection {
     async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         let mut slot = self.slot.clone().lock_owned().await;
         let done = self.unless_revoked(slot.as_mut().map(|session| session.run(sql, out))).await;
+        self.finish(&slot, done)
+    }
+
+    async fn describe(&mut self, sql: &str) -> Result<Vec<ColumnType>, SqlError> {
+        let mut slot = self.slot.clone().lock_owned().await;
+        let done = self.unless_revoked(slot.as_mut().map(|session| session.describe(sql))).await;
         self.finish(&slot, done)
     }
 

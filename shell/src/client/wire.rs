@@ -3,13 +3,14 @@
 //! ```text
 //!   connect ─► TLS, StartupMessage, authentication (quorate-pgclient) ─► ReadyForQuery
 //!   run     ─► Query ─► { RowDescription DataRow* CommandComplete | ErrorResponse | CopyIn.. | CopyOut.. }* ReadyForQuery
+//!   describe ─► Parse, Describe, Sync ─► RowDescription or NoData ─► ReadyForQuery
 //! ```
 //! `ReadyForQuery` says where the transaction stands, and each `RowDescription` the types, so that a statement costs
 //! one round trip.
 //!
 //! Invariant: between two statements the server has answered ReadyForQuery, or the connection is closed.
 
-use super::{Canceller, Column, Connection, ExpectedInput, Notice, PromptStatus, ResultReceiver, SqlError};
+use super::{Canceller, Column, ColumnType, Connection, ExpectedInput, Notice, PromptStatus, ResultReceiver, SqlError};
 use async_trait::async_trait;
 use bytes::BytesMut;
 use postgres_protocol::message::frontend;
@@ -54,6 +55,8 @@ pub struct WireConnection {
     sql: String,
     /// The token of a COMMIT that the statement under way has begun.
     token: Option<String>,
+    /// The last RowDescription.
+    fields: Vec<FieldDescription>,
 }
 
 impl WireConnection {
@@ -66,6 +69,7 @@ impl WireConnection {
             database: database.to_owned(),
             sql: String::new(),
             token: None,
+            fields: Vec::new(),
         }
     }
 
@@ -117,7 +121,10 @@ impl WireConnection {
         out: &mut dyn ResultReceiver,
     ) -> io::Result<Result<(), SqlError>> {
         let taken = match frame.tag {
-            b'T' => out.columns(frame.body.read_row_description()?.iter().map(column).collect()),
+            b'T' => {
+                self.fields = frame.body.read_row_description()?;
+                out.columns(self.fields.iter().map(column).collect())
+            }
             b'D' => out.row(frame.body.read_data_row()?),
             b'C' => out.complete(&frame.body.text()?),
             b'd' => out.copy_out(&frame.body.rest()),
@@ -167,6 +174,20 @@ impl Connection for WireConnection {
         frontend::query(sql, &mut self.client.channel().outgoing)
             .map_err(|error| SqlError::usage_error(error.to_string()))?;
         self.flush_and_read_replies(out).await
+    }
+
+    async fn describe(&mut self, sql: &str) -> Result<Vec<ColumnType>, SqlError> {
+        sql.clone_into(&mut self.sql);
+        self.fields.clear();
+        let outgoing = &mut self.client.channel().outgoing;
+        frontend::parse("", sql, [], outgoing)
+            .and_then(|()| frontend::describe(b'S', "", outgoing))
+            .map_err(|error| SqlError::usage_error(error.to_string()))?;
+        frontend::sync(outgoing);
+        self.flush_and_read_replies(&mut super::RowCollector::default()).await.map(drop)?;
+        let column_type =
+            |field: FieldDescription| ColumnType { name: field.name, oid: field.type_oid, typmod: field.typmod };
+        Ok(self.fields.drain(..).map(column_type).collect())
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {

@@ -1,5 +1,7 @@
 //! Running statements: results, footers, timing, cancelling; and whole scripts.
 
+mod savepoint;
+
 use super::copy::{CopyData, CopyOrigin};
 use super::foreign::with_foreign_dump_hint;
 use super::hints::with_hints;
@@ -8,7 +10,7 @@ use super::script::{Script, ScriptItem};
 use super::shell::Shell;
 use super::split::{first_words, is_copy_in};
 use super::waiting::WaitingIndicator;
-use crate::client::{ErrorKind, ExpectedInput, ResultReceiver, RowCollector, SqlError};
+use crate::client::{ColumnType, ErrorKind, ExpectedInput, ResultReceiver, RowCollector, SqlError};
 use crate::exit::{ExitStatus, Failure};
 use crate::render::Format;
 use quorate::sql::types::Encoding;
@@ -46,7 +48,11 @@ impl Shell {
                 StopReason::Failed(ExitStatus::Failed)
             })?;
             let Some(input @ (ScriptItem::Meta { line, .. } | ScriptItem::Statement { line, .. })) = input else {
-                return Ok(());
+                if !script.conditionals.is_open() {
+                    return Ok(());
+                }
+                let error = SqlError::usage_error("the script ends before the \\endif of an \\if");
+                return self.handle_script_error(&error, place(script.next_line()));
             };
             match self.run_item(input, script) {
                 Ok(None) => {}
@@ -104,11 +110,20 @@ impl Shell {
     /// Runs one statement and shows its results.
     pub(super) fn run_statement(&mut self, sql: &str, vertical: bool, mut copy: CopyData<'_>) -> Result<(), SqlError> {
         let started = Instant::now();
-        let result = self.execute(sql, vertical, &mut copy);
+        let is_redirected = self.next_output.is_some();
+        let (mut tag, mut shown) = (None, None);
+        let result = self.with_next_output(&mut |shell| {
+            (tag, shown) = shell.execute(sql, vertical, &mut copy)?;
+            // The count of rows goes with the rows. Tags and times stay on the screen.
+            if is_redirected && shown.is_some() {
+                shell.write_footer(tag.take(), shown.take(), vertical, started.elapsed())?;
+            }
+            Ok(())
+        });
         if result.is_err() && is_copy_in(sql) {
             copy.skip()?;
         }
-        let (tag, shown) = result?;
+        result?;
         if tag.as_deref() == Some("COPY 0") {
             self.warn_of_no_rows(&copy);
         }
@@ -147,14 +162,39 @@ impl Shell {
         out: &mut dyn ResultReceiver,
         copy: &mut CopyData<'_>,
     ) -> Result<(), SqlError> {
-        self.session()?;
-        if let Err(error) = self.with_file_tables(sql, &mut |shell, sql| shell.run_to_completion(sql, out, copy)) {
-            self.note_failure(&error, sql);
-            return Err(SqlError { statement: Some(sql.to_owned()), ..with_hints(error, sql) });
-        }
+        self.send_statement(sql, &mut |shell, sql| shell.run_to_completion(sql, out, copy))?;
         self.unknown = false;
         self.note_change(sql);
         Ok(())
+    }
+
+    /// The columns that a statement would return. It does not run.
+    pub(super) fn describe_result(&mut self, sql: &str) -> Result<Vec<ColumnType>, SqlError> {
+        let (runtime, mut columns) = (self.runtime.clone(), Vec::new());
+        self.send_statement(sql, &mut |shell, sql| {
+            let session = shell.session()?;
+            let Some(described) = runtime.block_on(interruptible(session.canceller(), session.describe(sql))) else {
+                shell.connection = None;
+                return Err(abandoned_statement_error());
+            };
+            described.map(|described| columns = described)
+        })?;
+        Ok(columns)
+    }
+
+    /// Calls `send` with the statement as the server is to see it, and adds the statement and hints to an error.
+    fn send_statement(
+        &mut self,
+        sql: &str,
+        send: &mut dyn FnMut(&mut Shell, &str) -> Result<(), SqlError>,
+    ) -> Result<(), SqlError> {
+        self.session()?;
+        let sent =
+            self.with_file_tables(sql, &mut |shell, sql| shell.with_error_rollback(sql, &mut |shell| send(shell, sql)));
+        sent.map_err(|error| {
+            self.note_failure(&error, sql);
+            SqlError { statement: Some(sql.to_owned()), ..with_hints(error, sql) }
+        })
     }
 
     /// Runs the statement to its end. An interrupt cancels it, and a second one abandons it.

@@ -1,12 +1,18 @@
 //! Statements from a file, a pipe or an argument, one after the other, as they arrive.
 
+mod conditionals;
+
 use super::foreign::detect_dump_source;
 use super::source::LineSource;
-use super::split::{QueryBufferEffect, is_blank, is_meta, leading_blank_len, split_first_statement};
+use super::split::{
+    QueryBufferEffect, is_blank, is_copy_in, is_meta, leading_blank_len, split_command, split_first_statement,
+};
 use super::variables::Variables;
 use crate::client::SqlError;
+pub(super) use conditionals::CONDITIONAL_COMMANDS;
+use conditionals::Conditionals;
 use quorate::sql::types::Encoding;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// One item of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,6 +47,9 @@ pub struct Script {
     pub(super) lacks_end_marker: bool,
     /// The other database system that wrote this script as a dump, if any.
     pub(super) dumped_by: Option<&'static str>,
+    /// The directory of its file, for `\ir`; empty if it has none.
+    pub(super) directory: PathBuf,
+    pub(super) conditionals: Conditionals,
     source: LineSource,
     /// Text that was read and is not a complete statement yet.
     pending: String,
@@ -63,6 +72,8 @@ impl Script {
             is_standard_input: false,
             lacks_end_marker: false,
             dumped_by: None,
+            directory: PathBuf::new(),
+            conditionals: Conditionals::default(),
             source,
             pending: String::new(),
             head: None,
@@ -75,7 +86,11 @@ impl Script {
 
     /// The text of a file.
     pub fn open(path: &Path) -> Result<Script, SqlError> {
-        Ok(Script::new(Some(path.display().to_string()), LineSource::open(path)?))
+        let script = Script::new(Some(path.display().to_string()), LineSource::open(path)?);
+        // Absolute, since `\cd` may follow.
+        let mut directory = std::path::absolute(path).unwrap_or_default();
+        directory.pop();
+        Ok(Script { directory, ..script })
     }
 
     /// A script on standard input.
@@ -98,6 +113,18 @@ impl Script {
         self.head.map(|(_, text)| text)
     }
 
+    /// The statement that the running command has interrupted.
+    pub(super) fn interrupted_statement(&self) -> Option<&str> {
+        self.head.as_ref().map(|(_, text)| text.as_str())
+    }
+
+    /// `\r`
+    pub(super) fn discard_interrupted_statement(&mut self) {
+        if let Some((end, _)) = self.head.take() {
+            self.advance(end);
+        }
+    }
+
     /// Refuses psql's `\\` in a command that has interrupted a statement: the SQL after it would be lost.
     pub(super) fn reject_command_separator(&self, command: &str) -> Result<(), SqlError> {
         let goes_on = !command.starts_with("\\!") && command.split('\'').step_by(2).any(|bare| bare.contains("\\\\"));
@@ -107,8 +134,8 @@ impl Script {
         Ok(())
     }
 
-    /// Called when a backslash command in the middle of a statement fails. Keeps the statement from running as if `\r`
-    /// or `\if` were not there.
+    /// Called when a backslash command in the middle of a statement fails. Keeps the statement from running as if a
+    /// mistyped `\r` or `\if` were not there.
     pub(super) fn poison_pending_statement(&mut self) {
         if self.is_typed {
             // The rest of what was typed is dropped, so the start alone must not return to the prompt.
@@ -125,6 +152,47 @@ impl Script {
         encoding: Encoding,
         variables: &Variables,
     ) -> Result<Option<ScriptItem>, SqlError> {
+        if self.conditionals.is_skipping() {
+            self.skip_to_command(encoding)
+        } else {
+            self.read_item(encoding, variables)
+        }
+    }
+
+    /// Drops the SQL of a skipped branch, up to the next command. A statement that began before the branch stays.
+    fn skip_to_command(&mut self, encoding: Encoding) -> Result<Option<ScriptItem>, SqlError> {
+        // Set the unfinished statement aside.
+        let (first_line, head) = (self.line, self.head.take());
+        let written = head.as_ref().map_or(String::new(), |(end, _)| self.pending[..*end].to_owned());
+        self.advance(written.len());
+        let last_line = self.line;
+
+        let command = loop {
+            match self.read_item(encoding, &Variables::default())? {
+                Some(ScriptItem::Meta { text, line, .. }) => break ScriptItem::Meta { text, line, statement: None },
+                Some(ScriptItem::Statement { sql, .. }) if is_copy_in(&sql) => self.skip_copy_data()?,
+                Some(ScriptItem::Statement { .. }) => {}
+                None => return Ok(None),
+            }
+        };
+        self.discard_interrupted_statement();
+
+        // Put it back, with an empty line for each skipped one, so that its errors name the right line.
+        if head.is_some() {
+            let gap = if self.line > last_line { "\n".repeat(self.line - last_line) } else { " ".to_owned() };
+            self.pending.insert_str(0, &(written + &gap));
+            (self.line, self.head) = (first_line, head);
+        }
+        Ok(Some(command))
+    }
+
+    /// Passes over the data of a COPY in a skipped branch.
+    pub(super) fn skip_copy_data(&mut self) -> Result<(), SqlError> {
+        while !self.copy_line(Encoding::Utf8)?.is_empty() {}
+        Ok(())
+    }
+
+    fn read_item(&mut self, encoding: Encoding, variables: &Variables) -> Result<Option<ScriptItem>, SqlError> {
         let mut look = true;
         loop {
             if let Some(input) = look.then(|| self.take(variables)).flatten() {
@@ -183,8 +251,9 @@ impl Script {
             Some(QueryBufferEffect::Interrupts) => {
                 self.head = Some((end, sql));
                 let line = self.line + count_newlines(&self.pending[..used]);
-                let text: String = self.pending.drain(used..self.line_end(used)).collect();
-                ScriptItem::Meta { text: text.trim().to_owned(), line, statement: None }
+                let (text, command_end) = self.command_at(used);
+                self.pending.drain(used..command_end);
+                ScriptItem::Meta { text, line, statement: None }
             }
             None => {
                 let line = self.line + count_newlines(&self.pending[..blank]);
@@ -202,8 +271,7 @@ impl Script {
 
     fn take_meta(&mut self, start: usize, statement: Option<String>) -> ScriptItem {
         let line = self.line + count_newlines(&self.pending[..leading_blank_len(&self.pending)]);
-        let end = self.line_end(start);
-        let text = self.pending[start..end].trim().to_owned();
+        let (text, end) = self.command_at(start);
         self.advance(end);
         ScriptItem::Meta { text, line, statement }
     }
@@ -216,7 +284,8 @@ impl Script {
         if let Some(input) = self.take(variables) {
             return Some(input);
         }
-        if self.is_typed && self.head.is_some() {
+        // A script that ends inside of `\if` was cut short, and its last statement may lack a WHERE.
+        if self.is_typed && self.head.is_some() || self.conditionals.is_open() {
             return None;
         }
         let line = self.line + count_newlines(&self.pending[..leading_blank_len(&self.pending)]);
@@ -225,8 +294,10 @@ impl Script {
         Some(ScriptItem::Statement { sql, line, vertical: false })
     }
 
-    fn line_end(&self, start: usize) -> usize {
-        self.pending[start..].find(['\n', '\r']).map_or(self.pending.len(), |at| start + at)
+    /// The text of the command that begins at `start` in `pending`, and its end.
+    fn command_at(&self, start: usize) -> (String, usize) {
+        let (command, rest) = split_command(&self.pending[start..], self.conditionals.is_open());
+        (command.trim().to_owned(), self.pending.len() - rest.len())
     }
 
     fn advance(&mut self, bytes: usize) {

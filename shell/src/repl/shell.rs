@@ -43,6 +43,8 @@ pub struct Shell {
     pub(super) settings: ShellSettings,
     pub(super) terminal: Terminal,
     pub(super) output: Output,
+    /// The output of the next result only, which `.once` or `\g` has chosen.
+    pub(super) next_output: Option<Output>,
     pub(super) demo: Option<Arc<dyn DemoControl>>,
     pub(super) schema: Arc<Mutex<Schema>>,
     /// The last commit's outcome is unknown.
@@ -64,6 +66,8 @@ pub struct Shell {
     pub(super) edited: Option<String>,
     /// The key of pg_dump's `\restrict`, while meta-commands are refused.
     pub(super) restricted: Option<String>,
+    /// How many savepoints of `ON_ERROR_ROLLBACK` may be left in the open transaction.
+    pub(super) kept_savepoints: usize,
     /// The files that statements have named.
     pub(super) files: FileTables,
     /// The state of `.open` and `.save`.
@@ -88,6 +92,7 @@ impl Shell {
             settings,
             terminal,
             output: Output::stdout(),
+            next_output: None,
             demo: None,
             schema: Arc::default(),
             unknown: false,
@@ -100,6 +105,7 @@ impl Shell {
             script_is_piped: false,
             edited: None,
             restricted: None,
+            kept_savepoints: 0,
             files: FileTables::default(),
             targets: TargetState::default(),
         };
@@ -219,6 +225,11 @@ impl Shell {
     /// Closes the session gracefully.
     pub fn close(&mut self) {
         self.flush();
+        if let output @ Output::Pipe(..) = std::mem::replace(&mut self.output, Output::stdout())
+            && let Err(error) = output.close()
+        {
+            self.show_error(&error, None);
+        }
         if let Some(mut connection) = self.connection.take() {
             self.runtime.block_on(connection.close());
         }

@@ -2,9 +2,15 @@
 //! that takes the statement as its input. Any other backslash command only interrupts it.
 
 use super::lex::{Token, TokenKind, tokenize, top_level_tokens};
+use super::meta::{begins_statement, find_command};
 
 /// Commands that may follow an unfinished statement, and decide what becomes of it.
-const BUFFER_CONSUMING_COMMANDS: [&str; 7] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q", "\\quit"];
+const BUFFER_CONSUMING_COMMANDS: [&str; 11] =
+    ["\\g", "\\gx", "\\G", "\\gdesc", "\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q", "\\quit"];
+
+/// Commands whose arguments never have a backslash, so that another command may follow them in their line.
+const CHAINING_COMMANDS: [&str; 9] =
+    ["\\if", "\\elif", "\\else", "\\endif", "\\p", "\\r", "\\gdesc", "\\gexec", "\\gset"];
 
 /// The first statement of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +63,7 @@ pub fn split_first_statement(text: &str) -> Option<FirstStatement<'_>> {
         let end = match piece.token {
             TokenKind::Space | TokenKind::Comment => continue,
             TokenKind::Semicolon if body.depth == 0 => piece.end,
-            TokenKind::Backslash if matches!(piece.text(text), "\\g" | "\\gx" | "\\G") && start.is_some() => {
+            TokenKind::Backslash if start.is_some() && is_terminator(piece.text(text), &text[piece.end..]) => {
                 piece.start
             }
             TokenKind::Backslash if start.is_some() => {
@@ -90,6 +96,45 @@ pub fn split_first_statement(text: &str) -> Option<FirstStatement<'_>> {
         });
     }
     None
+}
+
+/// Whether a command only stands for a semicolon: `\g` or `\gx` without arguments. A comment, a command or the next
+/// statement may follow it in its line.
+fn is_terminator(command: &str, after: &str) -> bool {
+    if !matches!(command, "\\g" | "\\gx" | "\\G") {
+        return false;
+    }
+    let next = first_line(after).trim_start_matches([' ', '\t', '(']);
+    let Some(first) = tokenize(next).next() else { return true };
+    match first.token {
+        TokenKind::Comment | TokenKind::Semicolon | TokenKind::Backslash => true,
+        // `table.csv` is a file.
+        TokenKind::Word if next[first.end..].starts_with(['.', '/', '-']) => false,
+        TokenKind::Word => begins_statement(first.text(next)) || is_meta(next),
+        _ => next.split([' ', ';']).next().and_then(find_command).is_some(),
+    }
+}
+
+/// The meta-command at the start of a text, and the text after it.
+///
+/// A command has the rest of its line, in which a backslash is an ordinary character. [`CHAINING_COMMANDS`], and all
+/// commands inside of `\if`, end as in psql: at the next command, or at `\\`.
+pub fn split_command(text: &str, is_in_conditional: bool) -> (&str, &str) {
+    let line = first_line(text);
+    let mut pieces = tokenize(line);
+    let name = pieces.next().map_or("", |name| name.text(line));
+    let is_pipe = line[name.len()..].contains('|') && matches!(name, "\\g" | "\\gx" | "\\o" | "\\w");
+    let takes_line = !name.starts_with('\\') || matches!(name, "\\!" | "\\copy") || is_pipe;
+    let ends_at =
+        |at: usize| CHAINING_COMMANDS.contains(&name) || is_in_conditional && line[..at].ends_with([' ', '\t']);
+    match pieces.find(|piece| !takes_line && piece.text(line).starts_with('\\') && ends_at(piece.start)) {
+        Some(next) => (&text[..next.start], text[next.start..].strip_prefix("\\\\").unwrap_or(&text[next.start..])),
+        None => text.split_at(line.len()),
+    }
+}
+
+fn first_line(text: &str) -> &str {
+    text.split(['\n', '\r']).next().unwrap_or_default()
 }
 
 /// The statements of a schema that pg_dump has written, without psql's commands; none if the last does not end.
@@ -143,24 +188,41 @@ pub fn is_meta(text: &str) -> bool {
     text.starts_with('\\') || text.strip_prefix('.').is_some_and(dotted) || is_word
 }
 
-/// Whether the text ends after a complete statement or command, so that Enter runs it.
+/// Whether the text ends after a complete statement or command, and outside of `\if`, so that Enter runs it.
 pub fn is_complete(text: &str) -> bool {
-    let mut rest = text;
+    let (mut rest, mut depth) = (text, 0);
     let mut joined;
     loop {
         rest = &rest[leading_blank_len(rest)..];
         rest = match split_first_statement(rest) {
-            _ if is_meta(rest) => rest.split_once(['\n', '\r']).map_or("", |(_, after)| after),
+            _ if is_meta(rest) => pass_command(rest, &mut depth).1,
             Some(cut) if cut.command == Some(QueryBufferEffect::Interrupts) => {
-                let Some((_, after)) = cut.rest.split_once(['\n', '\r']) else { return true };
-                joined = format!("{}\n{after}", cut.sql);
-                joined.as_str()
+                match pass_command(cut.rest, &mut depth) {
+                    (_, "") => return depth == 0,
+                    ("\\r", after) => after,
+                    (_, after) => {
+                        joined = format!("{}\n{after}", cut.sql);
+                        joined.as_str()
+                    }
+                }
             }
             Some(cut) if is_copy_in(cut.sql) => cut.rest.split_once("\n\\.").map_or(cut.rest, |(_, after)| after),
             Some(cut) => cut.rest,
-            None => return rest.is_empty(),
+            None => return rest.is_empty() && depth == 0,
         };
     }
+}
+
+/// The name of the command at the start of a text, and the text after the command. Counts the open `\if`s in `depth`.
+fn pass_command<'a>(text: &'a str, depth: &mut usize) -> (&'a str, &'a str) {
+    let (command, after) = split_command(text, *depth > 0);
+    let name = command.split([' ', '\t', ';']).next().unwrap_or_default();
+    match name {
+        "\\if" => *depth += 1,
+        "\\endif" => *depth = depth.saturating_sub(1),
+        _ => {}
+    }
+    (name, after)
 }
 
 /// The first words of a statement, in capitals.
@@ -256,6 +318,18 @@ mod tests {
     }
 
     #[test]
+    fn backslash_g_takes_a_file_but_no_statement() {
+        let takes = |after: &str| split_first_statement(&format!("select 1 \\g{after}")).unwrap().command.is_some();
+        for file in [" out", " table.csv", " 'select'", " |wc", " (format=csv)", " :file", " ../a", " /tmp/a", " 1.txt"]
+        {
+            assert!(takes(file), "{file}");
+        }
+        for other in ["\nout", " select 2;", " COMMIT", " (select 2)", " -- a", ";", " \\dt", " .tables", " exit"] {
+            assert!(!takes(other), "{other}");
+        }
+    }
+
+    #[test]
     fn enter_runs_what_is_complete() {
         assert!(is_complete("select 1;"));
         assert!(is_complete("select 1; -- done"));
@@ -265,6 +339,10 @@ mod tests {
         assert!(!is_complete("\\set a 1\ndelete from t") && !is_complete("select\nhelp"));
         assert!(is_complete("select 1\n\\echo it's") && is_complete("select 1\n\\echo it's\n;"));
         assert!(!is_complete("delete from t\n\\echo a;\nwhere"));
+        assert!(!is_complete("\\if on") && !is_complete("\\if on\nselect 1;") && !is_complete("select 1\n\\if on"));
+        assert!(!is_complete("\\if on\n\\if on\n\\endif") && !is_complete("\\if on\nselect '\n\\endif"));
+        assert!(is_complete("\\if on\nselect 1\n\\endif") && is_complete("\\if on \\echo a \\endif"));
+        assert!(is_complete("select 1\n\\r\n") && is_complete("select 1 \\g out.txt") && is_complete("\\endif"));
         assert!(!is_complete("select 1"));
         assert!(!is_complete("select 1; select"));
         assert!(!is_complete("select 1; /* not"));

@@ -1,7 +1,7 @@
 //! Variables of the shell, and how they are put into statements.
 //!
 //! ```text
-//!   \set name O'Hara      :name  O'Hara      :'name'  'O''Hara'      :"name"  "O'Hara"
+//!   \set name O'Hara      :name  O'Hara      :'name'  'O''Hara'      :"name"  "O'Hara"      :{?name}  TRUE
 //! ```
 //! Strings, comments, `::` and names that are not set stay as they are.
 //!
@@ -16,7 +16,7 @@ pub(super) struct Variables(pub(super) BTreeMap<String, String>);
 impl Variables {
     /// The statement with the values of its variables.
     pub(super) fn interpolate(&self, sql: &str) -> String {
-        if self.0.is_empty() {
+        if self.0.is_empty() && !sql.contains(":{?") {
             return sql.to_owned();
         }
         let (mut out, mut rest) = (String::with_capacity(sql.len()), sql);
@@ -33,6 +33,12 @@ impl Variables {
     /// replaces.
     pub(super) fn expand_reference(&self, text: &str) -> Option<(String, usize)> {
         let rest = text.strip_prefix(':')?;
+        if let Some(tested) = rest.strip_prefix("{?") {
+            let name = &tested[..tested.find(|c: char| !c.is_alphanumeric() && c != '_')?];
+            let answer = if self.0.contains_key(name) { "TRUE" } else { "FALSE" };
+            let is_closed = !name.is_empty() && tested[name.len()..].starts_with('}');
+            return is_closed.then(|| (answer.to_owned(), ":{?}".len() + name.len()));
+        }
         let mut piece = tokenize(rest).next()?;
         // A string on the next line continues the value, not the name.
         if let Some((first_line, _)) = piece.text(rest).split_once(['\n', '\r']) {
@@ -59,6 +65,7 @@ mod tests {
         let variables = Variables([("a".to_owned(), "x'\":a".to_owned())].into());
         assert_eq!(variables.interpolate(":a::a, :'a', :\"a\""), "x'\":a::a, 'x''\":a', \"x'\"\":a\"");
         assert_eq!(variables.interpolate(":'a' -- and\n'b'"), "'x''\":a' -- and\n'b'");
+        assert_eq!(variables.interpolate(":{?a} :{?b} :{?} :{?a ':{?a}'"), "TRUE FALSE :{?} :{?a ':{?a}'");
         let untouched = "':a', \":a\", $$:a$$, :b, :ab, t[1:2], :'b' /* :a */ :";
         assert_eq!(variables.interpolate(untouched), untouched);
     }

@@ -1,24 +1,43 @@
-//! `\?`: the list of meta-commands.
+//! `help` and `\?`: the meta-commands, grouped by task.
 
-use super::COMMANDS;
+use super::commands::COMMANDS;
 
-/// The list, one line for each command. To fit a screen, a command without a description is mentioned in a neighbour's.
+/// The width of a command with its arguments, which leaves 47 of 80 columns for its description.
+const CALL_WIDTH: usize = 28;
+
+const INTRODUCTION: &str = "\
+End a statement with ; and press Enter. Tab completes, ^R searches, ^C cancels.
+A file is a table:  SELECT * FROM 'sales.csv';   (also TSV, JSON and .gz)
+If a result is too wide, \\gx shows it again in full, one value per line.
+After a mistake:  UNDO LAST TRANSACTION;  or  UNDROP TABLE name;
+";
+
+/// Each heading, with the first command below it.
+const HEADINGS: [(&str, &str); 7] = [
+    ("Every day", "\\d"),
+    ("Databases and files", ".open"),
+    ("Lists and definitions (a PATTERN may have * and ?)", "\\dv"),
+    ("The statement before the command, or else the last one", "\\g"),
+    ("Display", "\\pset"),
+    ("Scripts", "\\set"),
+    ("Others", "\\!"),
+];
+
+const CONCLUSION: &str = "
+As in sqlite3: .tables .indexes .databases .read .output .timer .show .cd .shell
+A missing command of psql or sqlite3 names the nearest one. \\? shows this page.";
+
+/// The page. To keep it short, a command without a description is mentioned in a neighbour's.
 pub(super) fn list() -> String {
-    let width = COMMANDS.iter().map(|meta| meta.name.len() + meta.args.len() + 1).max().unwrap_or(0);
-    let mut text = String::new();
-    for meta in COMMANDS.iter().filter(|meta| !meta.help.is_empty()) {
-        let call = format!("{} {}", meta.name, meta.args);
-        text.push_str(&format!("  {call:width$}   {}\n", meta.help));
+    let mut text = INTRODUCTION.to_owned();
+    for command in COMMANDS.iter().filter(|command| !command.help.is_empty()) {
+        if let Some((heading, _)) = HEADINGS.iter().find(|(_, first)| *first == command.name) {
+            text.push_str(&format!("\n{heading}\n"));
+        }
+        let call = format!("{} {}", command.name, command.args);
+        text.push_str(&format!("  {call:CALL_WIDTH$}  {}\n", command.help));
     }
-    text.push_str(
-        "\n  A statement ends with ; (or \\g; \\G shows one value per line). Enter runs it when it is complete.\n",
-    );
-    text.push_str("  ^C cancels a statement, ^D leaves. Tab completes, ^R searches what was typed before.\n");
-    text.push_str(
-        "  After a mistaken DELETE or UPDATE: UNDO LAST TRANSACTION;   after DROP TABLE: UNDROP TABLE name;\n",
-    );
-    text.push_str("  .tables .indexes .databases .quit .help .read .timer .mode .output .shell work as in sqlite.");
-    text
+    text + CONCLUSION
 }
 
 #[cfg(test)]
@@ -26,10 +45,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_list_fits_a_screen() {
+    fn the_page_fits_80_columns_and_names_every_command() {
         let text = list();
-        assert!(text.lines().all(|line| line.len() <= 110), "{text}");
-        assert!(text.lines().count() <= 40);
-        assert!(text.contains("\\demo [COMMAND]"));
+        assert_eq!(text.lines().find(|line| line.len() > 80), None);
+        let words: Vec<&str> = text.split([' ', '\n', ',', '(', ')']).collect();
+        assert_eq!(COMMANDS.iter().map(|command| command.name).find(|name| !words.contains(name)), None);
+        assert!(HEADINGS.iter().all(|(heading, _)| text.contains(heading)));
     }
 }

@@ -2,15 +2,22 @@
 //!
 //! | file | commands |
 //! |---|---|
-//! | `describe`, `relation` | `\d` and its relatives |
-//! | `display`, `set` | `\x`, `\pset`, `\o`, `\encoding`; `\set`, `\unset` |
-//! | `last` | `\g`, `\gexec`, `\gset`, `\watch` |
-//! | `copy`, `import`, `header` | `\copy`; `.import` |
+//! | `commands` | the table of all, and of those that are missing |
+//! | `describe`, `relation`, `routines` | `\d` and its relatives |
+//! | `source` | `\sv`, `\sf`, `\ev`, `\ef` |
+//! | `display`, `set` | `\x`, `\pset`, `\encoding`; `\set`, `\unset`, `\getenv` |
+//! | `redirect` | `\o`, `.once`, `\w` |
+//! | `last` | `\g`, `\gdesc`, `\gexec`, `\gset`, `\watch`, `\p` |
+//! | `ask` | `\password`, `\prompt` |
+//! | `copy`, `import` | `\copy`; `.import` |
 //! | `dump`, `definitions` | `.dump`, `.schema` |
+//! | `target` | `.open`, `.save`, `.backup` |
 //! | `help`, `syntax`, `codes` | `\?`, `\h`, `\err` |
 //! | `words` | the arguments of all of them |
 
+mod ask;
 mod codes;
+mod commands;
 mod copy;
 mod definitions;
 mod dependencies;
@@ -23,105 +30,31 @@ mod import;
 mod last;
 mod partitions;
 mod publications;
+mod redirect;
 mod relation;
 mod routines;
 mod set;
+mod source;
 mod syntax;
 pub(super) mod target;
 mod words;
 
 use super::lex::literal;
 use super::run::StopReason;
-use super::script::Script;
+use super::script::{CONDITIONAL_COMMANDS, Script};
 use super::shell::Shell;
+use super::split::is_copy_in;
 use crate::client::SqlError;
-use quorate::sql::catalog::closest_name;
+pub(super) use commands::{command_names, find_command};
+use commands::{missing_command_hint, unknown_command_error, without_modifiers};
+use describe::Listing;
+use std::path::Path;
+pub(super) use syntax::begins_statement;
 pub(super) use words::path;
-use words::split_arguments;
+use words::{split_arguments, unquoted};
 
 /// How deep `\i` may nest.
 const MAX_INCLUDE_DEPTH: usize = 16;
-
-/// A meta-command.
-pub(super) struct MetaCommand {
-    /// The command's name with the backslash.
-    pub(super) name: &'static str,
-    /// The command's arguments, as the help shows them.
-    pub(super) args: &'static str,
-    /// The command's description in the help.
-    pub(super) help: &'static str,
-}
-
-const fn meta(name: &'static str, args: &'static str, help: &'static str) -> MetaCommand {
-    MetaCommand { name, args, help }
-}
-
-/// All meta-commands, as `\?` lists them.
-pub(super) const COMMANDS: &[MetaCommand] = &[
-    meta("\\d", "[NAME]", "tables, or one table: columns, indexes, constraints"),
-    meta("\\dt", "[PATTERN]", "tables"),
-    meta("\\di", "[PATTERN]", "indexes"),
-    meta("\\ds", "[PATTERN]", "sequences"),
-    meta("\\df", "[PATTERN]", "functions and procedures; \\sf NAME[(TYPES)] shows the definition of one"),
-    meta("\\sf", "NAME[(TYPES)]", ""),
-    meta("\\dn", "", "schemas"),
-    meta("\\du", "", "roles"),
-    meta("\\dp", "[PATTERN]", "rights on tables and sequences"),
-    meta("\\l", "", "databases"),
-    meta("\\c", "[DATABASE]", "a new session, with another database"),
-    meta("\\conninfo", "", "where this session is"),
-    meta("\\x", "[on|off|auto]", "one value per line"),
-    meta("\\pset", "format|rows|pager VALUE", "format of results; most rows shown (or all); pager on or off"),
-    meta("\\timing", "[on|off]", "how long statements take"),
-    meta("\\set", "[NAME [VALUE]]", "a variable, for :NAME and :'NAME'; \\set safe off stops the questions"),
-    meta("\\unset", "NAME", "forget a variable"),
-    meta("\\encoding", "[NAME]", "encoding of the files that are read"),
-    meta("\\copy", "TABLE from|to FILE ...", "COPY with a file of this machine"),
-    meta(".import", "[OPTIONS] FILE TABLE", "load CSV, also into a new table; .import alone lists the options"),
-    meta(".schema", "[PATTERN...]", "the statements that create tables"),
-    meta(".dump", "[PATTERN...]", "the same with their rows"),
-    meta("\\i", "FILE", "run the statements of a file"),
-    meta("\\o", "[FILE]", "send results to a file, or back here"),
-    meta("\\g", "", "run the last statement again; \\gexec also runs each value of its result"),
-    meta("\\gexec", "", ""),
-    meta("\\gset", "[PREFIX]", "run it, and keep its one row in variables"),
-    meta("\\watch", "[SECONDS] [c=COUNT]", "run it again and again, until ^C"),
-    meta("\\e", "[FILE]", "edit it, or a file, and run what is saved"),
-    meta("\\!", "[COMMAND]", "run a command of the operating system"),
-    meta("\\echo", "TEXT", "write a line"),
-    meta("\\h", "[NAME]", "syntax of a statement"),
-    meta("\\err", "CODE", "what an SQLSTATE means and what to do"),
-    meta("\\demo", "[COMMAND]", "in `quorate demo`: kill nodes, cut links; \\demo alone lists its commands"),
-    meta("\\?", "", ""),
-    meta("\\q", "", "leave (or exit, quit); \\? or help shows this list"),
-];
-
-/// The dot commands and what they stand for.
-const DOT_COMMAND_ALIASES: &[(&str, &str)] = &[
-    (".tables", "\\dt"),
-    (".indexes", "\\di"),
-    (".databases", "\\l"),
-    (".shell", "\\!"),
-    (".system", "\\!"),
-    (".quit", "\\q"),
-    (".exit", "\\q"),
-    (".help", "\\?"),
-    (".read", "\\i"),
-    (".timer", "\\timing"),
-    (".mode", "\\pset format"),
-    (".output", "\\o"),
-];
-
-/// The names of all commands that work, with their aliases.
-pub(super) fn command_names() -> impl Iterator<Item = &'static str> {
-    COMMANDS.iter().map(|known| known.name).chain(DOT_COMMAND_ALIASES.iter().map(|(dot, _)| *dot))
-}
-
-/// The command that has this name or alias.
-pub(super) fn find_command(name: &str) -> Option<&'static MetaCommand> {
-    let means = resolve_alias(name);
-    COMMANDS.iter().find(|known| known.name == split_name(&means).0)
-}
 
 /// Runs a meta-command; `Some` if it ends the script.
 pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
@@ -129,82 +62,137 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
     if shell.restricted.is_some() {
         return unrestrict(shell, &text).map(|()| None);
     }
+    let (name, rest) = split_name(text.trim_end_matches(';'));
+    if CONDITIONAL_COMMANDS.contains(&name) {
+        let words = split_arguments(rest, &shell.variables);
+        let before_comment = words.split(|word| word.starts_with("--")).next().unwrap_or_default();
+        return script.conditionals.run(name, &before_comment.join(" ")).map(|()| None);
+    }
+    if script.conditionals.is_skipping() {
+        return skip(name, rest, script).map(|()| None);
+    }
     if let Some(line) = text.strip_prefix("\\!") {
         return shell.system(line.trim()).map(|()| None);
     }
-    let (name, rest) = split_name(text.trim_end_matches(';'));
-    if name.eq_ignore_ascii_case("\\copy") {
-        return copy::run(shell, rest, script).map(|()| None);
-    }
+    dispatch(shell, name, rest, script)
+}
+
+/// Runs the command `name`; `rest` is its arguments as they were written.
+fn dispatch(shell: &mut Shell, name: &str, rest: &str, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
     let words = split_arguments(rest, &shell.variables);
     let args: Vec<&str> = words.iter().map(String::as_str).collect();
     let first = args.first().copied();
     match (name, args.as_slice()) {
-        ("\\q" | "\\quit", _) => return Ok(Some(StopReason::Quit)),
+        // Scripts and variables.
+        ("\\q", _) => return Ok(Some(StopReason::Quit)),
+        ("\\i", [file]) => return include(shell, &path(file)),
+        ("\\ir", [file]) => return include(shell, &script.directory.join(path(file))),
+        ("\\set", args) => set::set(shell, rest, args)?,
+        ("\\unset", [name]) => set::unset(shell, name),
+        ("\\getenv", [variable, name]) => set::from_environment(shell, variable, name)?,
+        ("\\prompt", [variable]) => ask::prompt(shell, "", variable)?,
+        ("\\prompt", [text, variable]) => ask::prompt(shell, text, variable)?,
+        (".bail", [value]) => shell.set_variable("ON_ERROR_STOP", value)?,
+        ("\\echo", args) => shell.print_output(&args.join(" "))?,
+        (".print", args) => shell.print_output(&Vec::from_iter(args.iter().map(|word| unquoted(word))).join(" "))?,
+        ("\\warn", args) => shell.print_message(&args.join(" ")),
+        ("\\restrict", [key]) => shell.restricted = Some((*key).to_owned()),
+        ("\\unrestrict", [_]) => return Err(SqlError::usage_error("\\unrestrict has no \\restrict before it")),
+        // Display.
         ("\\x", _) => display::expanded(shell, first)?,
         ("\\timing", _) => display::timing(shell, first)?,
         ("\\pset", args) => display::set(shell, args)?,
-        ("\\encoding", [] | [_]) => display::encoding(shell, first)?,
-        ("\\set", args) => set::set(shell, rest, args)?,
-        ("\\unset", [name]) => set::unset(shell, name),
-        ("\\o", _) => display::output(shell, first)?,
-        ("\\echo", args) => shell.print_output(&args.join(" "))?,
-        ("\\c" | "\\connect", _) => connect(shell, first)?,
-        ("\\conninfo", _) => conninfo(shell)?,
-        ("\\i" | "\\include", [file]) => return include(shell, file),
-        ("\\g" | "\\gx" | "\\G", []) => last::run_again(shell, name != "\\g")?,
+        (".mode", [_, ..]) => display::set(shell, &[&["format"], &args[..]].concat())?,
+        ("\\t", [] | [_]) => display::set(shell, &[&["tuples_only"], &args[..]].concat())?,
+        ("\\a", []) => display::set(shell, &["aligned"])?,
+        (".headers", [value]) => display::set(shell, &["headers", value])?,
+        (".nullvalue", [text]) => display::set(shell, &["null", unquoted(text)])?,
+        // The statement.
+        ("\\g" | "\\gx", _) => last::run_again(shell, name, rest, script)?,
+        ("\\gdesc", []) => shell.with_display(&mut last::gdesc)?,
         ("\\gexec", []) => last::gexec(shell)?,
         ("\\gset", [] | [_]) => last::gset(shell, first.unwrap_or_default())?,
         ("\\watch", args) => last::watch(shell, args)?,
-        ("\\e" | "\\edit", [] | [_]) => shell.edit(first.map(path).as_deref())?,
+        ("\\e", [] | [_]) => shell.edit(first.map(path).as_deref())?,
+        ("\\ef" | "\\ev", args) => source::edit(shell, name, &args.join(" "), script)?,
+        ("\\p", []) => last::print(shell, script)?,
+        ("\\r", []) => script.discard_interrupted_statement(),
+        ("\\w", _) => redirect::write_statement(shell, rest, &last::current_statement(shell, script)?)?,
+        // Files and databases.
+        _ if name.eq_ignore_ascii_case("\\copy") => copy::run(shell, rest, script)?,
         (".import", args) => import::run(shell, args)?,
+        ("\\o", _) => redirect::output(shell, rest)?,
+        (".once", _) => redirect::once(shell, name, rest)?,
+        ("\\encoding", [] | [_]) => display::encoding(shell, first)?,
+        ("\\cd", [] | [_]) => change_directory(first.unwrap_or("~/"))?,
         (".open", [] | [_]) => target::open(shell, first)?,
         (".save", [directory]) => target::save(shell, directory)?,
         (".backup", [directory]) => target::backup(shell, directory)?,
-        ("\\restrict", [key]) => shell.restricted = Some((*key).to_owned()),
+        ("\\c", _) => connect(shell, first)?,
+        ("\\conninfo", _) => conninfo(shell)?,
+        ("\\password", [] | [_]) => ask::password(shell, first)?,
         ("\\demo", args) => demo(shell, args)?,
-        (_, args) => shell.with_pager(|shell| run_display_command(shell, name, args))?,
+        // A mistyped command must not use up `.once`.
+        _ if find_command(name).is_none() => return Err(unknown_command_error(name)),
+        (_, args) => shell.with_display(&mut |shell| run_display_command(shell, name, args))?,
     }
     Ok(None)
 }
 
 /// The commands that only show something.
 fn run_display_command(shell: &mut Shell, name: &str, args: &[&str]) -> Result<(), SqlError> {
-    let pattern = args.first().copied();
-    match (name.trim_end_matches(['+', 'S']), args) {
+    let listing = &Listing::new(name, args.first().copied(), shell.options.interactive);
+    match (without_modifiers(name), args) {
         ("\\?", _) => shell.print_output(&help::list()),
-        ("\\h" | "\\help", _) => shell.print_output(&syntax::page(&args.join(" "))?),
+        ("\\h", _) => shell.print_output(&syntax::page(&args.join(" "))?),
         ("\\err", [code]) => shell.print_output(&codes::page(code)?),
-        ("\\d", []) => describe::relations(shell, &["r", "p", "v", "S"], None),
-        ("\\d", [name]) => relation::describe(shell, name).or_else(|error| shell.describe_file(name, error)),
-        ("\\dt", _) => describe::relations(shell, &["r", "p"], pattern),
-        ("\\di", _) => describe::indexes(shell, pattern),
-        ("\\ds", _) => describe::relations(shell, &["S"], pattern),
-        ("\\df", _) => routines::list(shell, pattern),
-        ("\\sf", [_, ..]) => routines::show(shell, &args.join(" ")),
+        ("\\d", []) => describe::relations(shell, "'r', 'p', 'v', 'S'", listing),
+        ("\\d", [name]) => {
+            relation::describe(shell, name, listing.is_verbose).or_else(|error| shell.describe_file(name, error))
+        }
+        ("\\dt", _) => describe::relations(shell, "'r', 'p'", listing),
+        ("\\dv", _) => describe::relations(shell, "'v'", listing),
+        ("\\dm", _) => describe::relations(shell, "'m'", listing),
+        ("\\ds", _) => describe::relations(shell, "'S'", listing),
+        ("\\di", _) => describe::indexes(shell, listing),
+        ("\\df", _) => routines::list(shell, listing),
+        ("\\dT", _) => describe::types(shell, listing),
+        ("\\dD", _) => describe::domains(shell, listing),
+        ("\\dx", _) => describe::extensions(shell, listing),
         ("\\dn", _) => describe::schemas(shell),
         ("\\du", _) => describe::roles(shell),
-        ("\\dp" | "\\z", _) => describe::list_privileges(shell, pattern),
-        ("\\l", _) => describe::databases(shell),
+        ("\\dp", _) => describe::list_privileges(shell, listing),
+        ("\\l", _) => describe::databases(shell, listing),
+        ("\\sf", [_, ..]) => source::of_routine(shell, &args.join(" ")).and_then(|text| shell.print_output(&text)),
+        ("\\sv", [view]) => source::of_view(shell, view).and_then(|text| shell.print_output(&text)),
         (".schema", _) => dump::schema(shell, args),
         (".dump", _) => dump::dump(shell, args),
         _ => Err(unknown_command_error(name)),
     }
 }
 
+/// Passes over a command in a skipped branch. An unknown name is an error there too: it may be a mistyped `\else`.
+fn skip(name: &str, rest: &str, script: &mut Script) -> Result<(), SqlError> {
+    if name.eq_ignore_ascii_case("\\copy") {
+        return if is_copy_in(&format!("COPY {rest}")) { script.skip_copy_data() } else { Ok(()) };
+    }
+    let is_known = name.starts_with("\\!") || find_command(name).is_some() || missing_command_hint(name).is_some();
+    if is_known { Ok(()) } else { Err(unknown_command_error(name)) }
+}
+
 fn split_name(text: &str) -> (&str, &str) {
     text.split_at(text.find(|c: char| c.is_whitespace() || c == '(' || c == ';').unwrap_or(text.len()))
 }
 
-/// The backslash command that a dot command or a bare word stands for.
+/// The text with the main name of its command in place of an alias or a bare word.
 fn resolve_alias(text: &str) -> String {
-    let (name, args) = split_name(text);
+    let (name, args) = text.split_at(without_modifiers(split_name(text).0).len());
     let is_bare = args.trim_matches([' ', ';']).is_empty();
     let means = match name.to_lowercase().as_str() {
         "exit" | "quit" if is_bare => "\\q",
         "help" if is_bare => "\\?",
         "help" => "\\h",
-        _ => DOT_COMMAND_ALIASES.iter().find(|(dot, _)| *dot == name).map_or(name, |(_, means)| means),
+        _ => find_command(name).map_or(name, |known| known.name),
     };
     format!("{means}{args}")
 }
@@ -217,15 +205,8 @@ fn unrestrict(shell: &mut Shell, text: &str) -> Result<(), SqlError> {
     })
 }
 
-fn unknown_command_error(name: &str) -> SqlError {
-    if let Some(known) = find_command(name) {
-        return SqlError::usage_error(format!("{name} needs: {name} {}", known.args));
-    }
-    let error = SqlError::usage_error(format!("there is no command {name}"));
-    match closest_name(name, command_names()) {
-        Some(near) => error.with_hint(format!("Did you mean {near}?  \\? lists all.")),
-        None => error.with_hint("\\? lists all commands."),
-    }
+fn change_directory(directory: &str) -> Result<(), SqlError> {
+    std::env::set_current_dir(path(directory)).map_err(|error| SqlError::io_action_error("enter", directory, &error))
 }
 
 fn connect(shell: &mut Shell, database: Option<&str>) -> Result<(), SqlError> {
@@ -241,11 +222,11 @@ fn conninfo(shell: &mut Shell) -> Result<(), SqlError> {
     shell.print_output(&text)
 }
 
-fn include(shell: &mut Shell, file: &str) -> Result<Option<StopReason>, SqlError> {
+fn include(shell: &mut Shell, file: &Path) -> Result<Option<StopReason>, SqlError> {
     if shell.depth > MAX_INCLUDE_DEPTH {
         return Err(SqlError::usage_error(format!("files include each other more than {MAX_INCLUDE_DEPTH} deep")));
     }
-    let done = shell.run_script(&mut Script::open(&path(file))?);
+    let done = shell.run_script(&mut Script::open(file)?);
     // A dump that failed has not come to its `\unrestrict`.
     shell.restricted = None;
     match done {
@@ -276,14 +257,8 @@ mod tests {
 
     #[test]
     fn dot_commands_stand_for_others() {
-        assert_eq!(resolve_alias(".mode csv"), "\\pset format csv");
+        assert_eq!(resolve_alias(".read a.sql"), "\\i a.sql");
+        assert_eq!(resolve_alias("\\list+"), "\\l+");
         assert_eq!(resolve_alias("\\d t"), "\\d t");
-        assert_eq!(unknown_command_error(".tabels").hint.as_deref(), Some("Did you mean .tables?  \\? lists all."));
-    }
-
-    #[test]
-    fn slips_are_noticed() {
-        assert_eq!(unknown_command_error("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
-        assert_eq!(unknown_command_error("\\err").message, "\\err needs: \\err CODE");
     }
 }

@@ -2,10 +2,9 @@
 
 use super::super::shell::Shell;
 use super::definitions::query_text_rows;
-use super::describe::USER_SCHEMA_CONDITION;
+use super::describe::{SIZE_SQL, USER_SCHEMA_CONDITION};
 use super::literal;
 use crate::client::{Column, Row, SqlError, fetch};
-use crate::render::{Format, write_result};
 use crate::repl::qualify_with_pg_catalog;
 use quorate::sql::catalog::closest_name;
 
@@ -17,12 +16,12 @@ struct RelationInfo {
     kind: String,
 }
 
-/// Shows a table, view, index or sequence.
-pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
+/// Shows a table, view, index or sequence; `is_verbose` for `\d+`.
+pub(super) fn describe(shell: &mut Shell, name: &str, is_verbose: bool) -> Result<(), SqlError> {
     let found = find(shell, name)?;
     let title = format!("{} \"{}.{}\"", kind(&found.kind), found.schema, found.name);
     shell.print_output(&title)?;
-    show_columns(shell, &found)?;
+    show_columns(shell, &found, is_verbose)?;
     print_section(shell, "Indexes:", &indexes_query(&found.oid), |row| {
         let marks = match (row[1].as_deref(), row[2].as_deref()) {
             (Some("t"), _) => "PRIMARY KEY, ",
@@ -42,9 +41,27 @@ pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
         row[0].clone().unwrap_or_default()
     })?;
     let oid = literal(&found.oid);
-    let mut more =
-        super::partitions::describe_sections(&oid).into_iter().chain(super::publications::describe_sections(&oid));
-    more.try_for_each(|(title, sql)| print_section(shell, title, &sql, |row| row[0].clone().unwrap_or_default()))
+    let mut more = Vec::from(super::partitions::describe_sections(&oid));
+    more.extend(super::publications::describe_sections(&oid));
+    // For scripts, `+` adds nothing but columns.
+    if is_verbose && shell.screen_width().is_some() {
+        more.extend(verbose_sections(&oid));
+    }
+    more.iter().try_for_each(|(title, sql)| print_section(shell, title, sql, |row| row[0].clone().unwrap_or_default()))
+}
+
+/// The titles that `\d+` adds, with the queries of their lines.
+fn verbose_sections(oid: &str) -> [(&'static str, String); 3] {
+    let relation = format!("FROM pg_class c WHERE c.oid = {oid}::oid");
+    let comment = "obj_description(c.oid, 'pg_class')";
+    [
+        (
+            "View definition:",
+            format!("SELECT string_to_table(pg_get_viewdef(c.oid, true), E'\\n') {relation} AND relkind IN ('v', 'm')"),
+        ),
+        ("Size:", format!("SELECT {SIZE_SQL} {relation} AND relkind NOT IN ('v', 'S', 'c')")),
+        ("Description:", format!("SELECT {comment} {relation} AND {comment} IS NOT NULL")),
+    ]
 }
 
 fn find(shell: &mut Shell, name: &str) -> Result<RelationInfo, SqlError> {
@@ -86,7 +103,7 @@ fn missing_relation_error(shell: &mut Shell, name: &str, table: &str) -> SqlErro
 }
 
 /// A name as the catalog has it: lower case unless quoted.
-fn fold_identifier(name: &str) -> String {
+pub(super) fn fold_identifier(name: &str) -> String {
     match name.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
         Some(quoted) => quoted.to_owned(),
         None => name.to_lowercase(),
@@ -103,36 +120,21 @@ fn kind(letter: &str) -> &'static str {
     }
 }
 
-fn show_columns(shell: &mut Shell, found: &RelationInfo) -> Result<(), SqlError> {
+fn show_columns(shell: &mut Shell, found: &RelationInfo, is_verbose: bool) -> Result<(), SqlError> {
     let sql = format!(
-        "SELECT a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull, \
+        "SELECT a.attname, format_type(a.atttypid, a.atttypmod), CASE WHEN a.attnotnull THEN 'not null' END, \
          format(CASE a.attgenerated WHEN 's' THEN 'generated always as (%s) stored' \
-         WHEN 'v' THEN 'generated always as (%s)' ELSE '%s' END, pg_get_expr(d.adbin, d.adrelid)) FROM pg_attribute a \
+         WHEN 'v' THEN 'generated always as (%s)' ELSE '%s' END, pg_get_expr(d.adbin, d.adrelid)), \
+         col_description(a.attrelid, a.attnum) FROM pg_attribute a \
          LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
          WHERE a.attrelid = {}::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
         literal(&found.oid)
     );
-    let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualify_with_pg_catalog(&sql)))?;
-    let rows: Vec<Row> = rows
-        .into_iter()
-        .map(|mut row| {
-            let not_null = row.get(2).cloned().flatten().as_deref() == Some("t");
-            let default = row.pop().flatten().unwrap_or_default();
-            vec![
-                row.first().cloned().flatten(),
-                row.get(1).cloned().flatten(),
-                Some(if not_null { "not null" } else { "" }.to_owned()),
-                Some(default),
-            ]
-        })
-        .collect();
-    let columns = ["Column", "Type", "Nullable", "Default"].map(Column::text).to_vec();
-    let mut style = shell.style(false);
-    if style.format == Format::Box {
-        style.format = Format::Table;
-    }
-    write_result(&style, columns, rows, &mut shell.output).map(|_| ()).map_err(|error| SqlError::output_error(&error))
+    let titles = ["Column", "Type", "Nullable", "Default", "Description"];
+    let count = if is_verbose { 5 } else { 4 };
+    let rows = query_text_rows::<5>(shell, &sql)?;
+    let rows = rows.into_iter().map(|row| row.into_iter().take(count).map(Some).collect()).collect();
+    shell.print_table(titles.into_iter().take(count).map(Column::text).collect(), rows)
 }
 
 fn indexes_query(oid: &str) -> String {
@@ -164,7 +166,7 @@ fn print_section(shell: &mut Shell, title: &str, sql: &str, line: impl Fn(&Row) 
     shell.print_output(title)?;
     for row in &rows {
         let text = format!("    {}", line(row));
-        shell.print_output(&text)?;
+        shell.print_wrapped(&text)?;
     }
     Ok(())
 }

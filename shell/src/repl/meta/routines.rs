@@ -1,7 +1,7 @@
 //! Routines and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not fire them.
 
 use super::definitions::query_text_rows;
-use super::describe::{USER_SCHEMA_CONDITION, pattern_condition};
+use super::describe::{Listing, USER_SCHEMA_CONDITION};
 use super::literal;
 use crate::client::SqlError;
 use crate::repl::qualify_with_pg_catalog;
@@ -27,7 +27,7 @@ pub(super) const POST_DATA_QUERY: &str = "SELECT name, statement FROM ( \
       FROM pg_description WHERE classoid = 'pg_proc'::regclass AND objoid >= 16384) parts ORDER BY turn, statement";
 
 /// The CREATE of the routine `p`. The server writes none for an aggregate.
-const CREATE_ROUTINE_SQL: &str = "COALESCE((SELECT format('CREATE AGGREGATE %s.%I(%s) (%s)', p.pronamespace::regnamespace, p.proname, \
+pub(super) const CREATE_ROUTINE_SQL: &str = "COALESCE((SELECT format('CREATE AGGREGATE %s.%I(%s) (%s)', p.pronamespace::regnamespace, p.proname, \
       COALESCE(NULLIF(pg_get_function_arguments(p.oid), ''), '*'), concat_ws(', ', \
         'SFUNC = ' || aggtransfn::text, 'STYPE = ' || format_type(aggtranstype, NULL), 'INITCOND = ' || quote_literal(agginitval), \
         'FINALFUNC = ' || NULLIF(aggfinalfn::text, '-'), CASE WHEN aggfinalextra THEN 'FINALFUNC_EXTRA' END, \
@@ -51,24 +51,14 @@ pub(super) fn trigger_functions(shell: &mut Shell) -> Result<Vec<[String; 2]>, S
 }
 
 /// `\df`: the routines whose names fit.
-pub(super) fn list(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlError> {
+pub(super) fn list(shell: &mut Shell, listing: &Listing<'_>) -> Result<(), SqlError> {
     let sql = format!(
         "SELECT n.nspname AS schema, p.proname AS name, pg_get_function_arguments(p.oid) AS arguments, \
                 pg_get_function_result(p.oid) AS result, CASE p.prokind WHEN 'p' THEN 'procedure' WHEN 'a' THEN 'aggregate' ELSE 'function' END AS kind \
-         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {USER_SCHEMA_CONDITION}{} ORDER BY 1, 2, 3",
-        pattern_condition(pattern, "p.proname"),
+         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {} ORDER BY 1, 2, 3",
+        listing.condition("p.proname"),
     );
     shell.show(&qualify_with_pg_catalog(&sql), false)
-}
-
-/// `\sf`: the CREATE of one routine.
-pub(super) fn show(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
-    let ty = if name.contains('(') { "regprocedure" } else { "regproc" };
-    let found = query_text_rows(
-        shell,
-        &format!("SELECT {CREATE_ROUTINE_SQL} FROM pg_proc p WHERE p.oid = {}::{ty}", literal(name)),
-    )?;
-    found.iter().try_for_each(|[create]| shell.print_output(create.trim_end()))
 }
 
 /// The query of a line for each trigger of a relation.

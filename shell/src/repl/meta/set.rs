@@ -1,10 +1,11 @@
-//! `\set` and `\unset`: variables, a few of which steer the shell.
+//! `\set`, `\unset` and `\getenv`: variables, a few of which steer the shell.
 
 use super::display::{self, parse_toggle};
 use super::literal;
 use crate::client::SqlError;
 use crate::repl::lex::{TokenKind, tokenize};
 use crate::repl::shell::Shell;
+use std::env::VarError;
 
 /// `\set [NAME [VALUE...]]`; `text` is the arguments as they were written.
 pub(super) fn set(shell: &mut Shell, text: &str, args: &[&str]) -> Result<(), SqlError> {
@@ -37,7 +38,25 @@ pub(super) fn unset(shell: &mut Shell, name: &str) {
     }
 }
 
+/// `\getenv VARIABLE NAME`. As in psql, the variable stays as it is if the environment has no such name.
+pub(super) fn from_environment(shell: &mut Shell, variable: &str, name: &str) -> Result<(), SqlError> {
+    match std::env::var(name) {
+        Ok(value) => shell.set_variable(variable, &value),
+        Err(VarError::NotPresent) => Ok(()),
+        Err(VarError::NotUnicode(_)) => Err(SqlError::usage_error(format!("the value of {name} is not UTF-8"))),
+    }
+}
+
 impl Shell {
+    /// Whether `ON_ERROR_ROLLBACK` applies to the next statement.
+    pub(in crate::repl) fn wants_error_rollback(&self) -> bool {
+        match self.variables.0.get("ON_ERROR_ROLLBACK") {
+            None => false,
+            Some(mode) if mode.eq_ignore_ascii_case("interactive") => self.options.interactive && self.depth == 0,
+            Some(mode) => mode.is_empty() || parse_toggle(Some(mode), false) == Ok(true),
+        }
+    }
+
     /// Sets a variable.
     ///
     /// # Errors
@@ -47,13 +66,15 @@ impl Shell {
             return Err(SqlError::usage_error(format!("\"{name}\" is not a name for a variable")));
         }
         let is_on = || parse_toggle(Some(value).filter(|value| !value.is_empty()), false);
-        let unsupported =
-            |hint: &str| Err(SqlError::usage_error(format!("{name} {value} is not supported")).with_hint(hint));
         match name {
             "ON_ERROR_STOP" => self.options.keep_going = !is_on()?,
             "QUIET" => self.options.quiet = is_on()?,
-            "AUTOCOMMIT" if !is_on()? => return unsupported("Use BEGIN."),
-            "ON_ERROR_ROLLBACK" if is_on() != Ok(false) => return unsupported("Use SAVEPOINT."),
+            "AUTOCOMMIT" if !is_on()? => {
+                return Err(SqlError::usage_error(format!("{name} {value} is not supported")).with_hint("Use BEGIN."));
+            }
+            "ON_ERROR_ROLLBACK" if is_on().is_err() && !value.eq_ignore_ascii_case("interactive") => {
+                return Err(SqlError::usage_error(format!("{name} is on, off or interactive, not \"{value}\"")));
+            }
             _ => {}
         }
         self.variables.0.insert(name.to_owned(), value.to_owned());

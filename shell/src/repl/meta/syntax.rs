@@ -16,6 +16,12 @@ fn statements() -> impl Iterator<Item = (&'static str, &'static str)> {
     pages.flat_map(|(names, grammar)| names.trim_end().split(", ").map(move |name| (name, grammar.trim_end())))
 }
 
+/// Whether this is the first word of some statement.
+pub(in crate::repl) fn begins_statement(word: &str) -> bool {
+    let mut verbs = statements().filter_map(|(name, _)| name.split(' ').next()).chain(["CHECKPOINT", "CLUSTER"]);
+    verbs.any(|verb| verb.eq_ignore_ascii_case(word))
+}
+
 /// The page of a statement, or the list of all.
 pub(super) fn page(name: &str) -> Result<String, SqlError> {
     let upper = name.to_uppercase();
