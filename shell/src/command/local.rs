@@ -42,7 +42,8 @@ impl SingleNode {
     /// Opens a directory, or memory.
     pub async fn open(directory: Option<&Path>) -> Result<SingleNode> {
         let (options, description) = match directory {
-            Some(path) => (NodeOptions::directory(path), format!("directory {}", path.display())),
+            // The shell's `\cd` changes the meaning of a relative path while the node runs.
+            Some(path) => (NodeOptions::directory(std::path::absolute(path)?), format!("directory {}", path.display())),
             None => (NodeOptions::memory(), "in memory".to_owned()),
         };
         Ok(SingleNode { node: Node::start(options).await?, description })

@@ -24,6 +24,13 @@ fn not_a_directory_error(path: &Path) -> Failure {
     }
 }
 
+/// The failure with the directory as the user has named it, in place of the absolute path that its node was given.
+fn with_typed_path(failure: Failure, directory: Option<&Path>) -> Failure {
+    let Some((typed, Ok(absolute))) = directory.map(|path| (path, std::path::absolute(path))) else { return failure };
+    let shorten = |text: String| text.replace(&*absolute.to_string_lossy(), &typed.to_string_lossy());
+    Failure { message: shorten(failure.message), hint: failure.hint.map(shorten), ..failure }
+}
+
 /// A target that is open.
 pub(super) struct OpenedTarget {
     pub(super) connector: Arc<dyn Connector>,
@@ -70,7 +77,9 @@ impl OpenedTarget {
             Some(path) if is_new => format!("created a new database in {}", path.display()),
             Some(path) => format!("data is kept in {}", path.display()),
         };
-        let alone = runtime.block_on(SingleNode::open(directory)).map_err(|error| Failure::from_start_error(&error))?;
+        let alone = runtime
+            .block_on(SingleNode::open(directory))
+            .map_err(|error| with_typed_path(Failure::from_start_error(&error), directory))?;
         let alone = Arc::new(alone);
         let connector = Arc::new(LocalConnector::new(alone.clone()));
         let directory = directory.map(|path| path.canonicalize().unwrap_or_else(|_| path.to_owned()));

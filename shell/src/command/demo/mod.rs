@@ -211,7 +211,8 @@ fn create_directory(directory: &PathBuf) -> Result<PathBuf, Failure> {
     std::fs::create_dir_all(directory).map_err(|error| {
         Failure::new(ExitStatus::Directory, format!("cannot make {}: {error}", directory.display()))
     })?;
-    Ok(directory.clone())
+    // The shell's `\cd` changes the meaning of a relative path while the nodes run.
+    Ok(std::path::absolute(directory)?)
 }
 
 fn print_banner(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) {

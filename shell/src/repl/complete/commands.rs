@@ -30,14 +30,11 @@ pub(super) fn placeholder(before: &str) -> Option<&'static str> {
         rest = rest[..start].trim_end();
     }
     let (name, arguments) = typed.split_first()?;
-    let Some(command) = find_command(name.trim_end_matches(['+', 'S'])) else { return Some("") };
+    let Some(command) = find_command(name) else { return Some("") };
     let setting = |name: &str| display::SETTINGS.iter().find(|known| known.0 == name).map_or("", |known| known.1);
-    Some(match (*name, arguments) {
-        (".mode", []) => setting("format"),
-        ("\\pset", []) => "SETTING",
+    Some(match (command.name, arguments) {
         ("\\pset", [name]) => setting(name),
-        _ if command.name == "\\pset" => "",
-        _ if command.name == "\\!" => "FILE",
+        ("\\!", _) => "FILE",
         _ => match nth_placeholder(command.args, arguments) {
             "NAME" | "PATTERN" => kind_of_name(command.name),
             other => other,
@@ -62,14 +59,9 @@ fn kind_of_name(command: &str) -> &'static str {
     match command {
         "\\di" => "INDEX",
         "\\ds" => "SEQUENCE",
-        "\\dv" | "\\dm" | "\\sv" | "\\ev" => "VIEW",
-        "\\df" | "\\sf" | "\\ef" => "FUNCTION",
+        "\\dv" | "\\dm" => "VIEW",
+        "\\df" => "FUNCTION",
         "\\dT" | "\\dD" => "TYPE",
-        "\\dn" => "SCHEMA",
-        "\\du" | "\\password" => "ROLE",
-        "\\l" => "DATABASE",
-        "\\set" | "\\unset" => "VARIABLE",
-        "\\h" => "STATEMENT",
         "\\encoding" => "utf8|win1252|latin1",
         "\\d" | "\\dt" | "\\dp" | ".schema" | ".dump" => "TABLE",
         _ => "",

@@ -1,6 +1,5 @@
-//! How results are shown: `\x`, `\timing`, `\pset`, `\encoding`, `\o`.
+//! How results are shown: `\x`, `\timing`, `\pset`, `\encoding`.
 
-use super::super::output::Output;
 use super::super::settings::{ShellSettings, aligned_format};
 use super::super::shell::Shell;
 use crate::client::SqlError;
@@ -150,17 +149,6 @@ pub(super) fn encoding(shell: &mut Shell, name: Option<&str>) -> Result<(), SqlE
     let Some(name) = name else { return shell.print_output(shell.encoding.name()) };
     let unknown = || SqlError::usage_error(format!("there is no encoding \"{name}\"")).with_hint(ENCODINGS_HINT);
     shell.encoding = Encoding::parse(name).ok_or_else(unknown)?;
-    Ok(())
-}
-
-/// `\o [FILE]`
-pub(super) fn output(shell: &mut Shell, file: Option<&str>) -> Result<(), SqlError> {
-    shell.flush();
-    shell.output = match file {
-        None => Output::stdout(),
-        Some(file) => Output::file(&super::words::path(file))
-            .map_err(|error| SqlError::usage_error(format!("cannot write to {file}: {error}")))?,
-    };
     Ok(())
 }
 
