@@ -1,6 +1,28 @@
-//! Meta-commands in scripts.
+//! Meta-commands.
 
-use crate::support::{pipe, run};
+mod lists;
+mod scripts;
+mod statement;
+#[cfg(target_os = "linux")]
+mod typed;
+
+use crate::support::{Ran, pipe, quorate, run};
+use std::io::{Seek as _, Write as _};
+use std::path::Path;
+
+/// Runs a script to its end, with values only as its output.
+fn raw(script: &str) -> Ran {
+    pipe(["sql", "--keep-going", "--format", "raw"], script)
+}
+
+/// As [`raw`], in a directory and with more arguments.
+fn raw_in(directory: &Path, args: &[&str], script: &str) -> Ran {
+    let mut input = tempfile::tempfile().unwrap();
+    input.write_all(script.as_bytes()).and_then(|()| input.rewind()).unwrap();
+    let mut command = quorate();
+    command.args(["sql", "--keep-going", "--format", "raw"]).args(args);
+    command.current_dir(directory).stdin(input).output().unwrap().into()
+}
 
 #[test]
 fn variables_steer_a_script() {
@@ -77,7 +99,8 @@ fn commands_call_no_function_of_another_role() {
         "create type mood as enum ('sad'); create table t (id serial primary key, m mood) partition by hash (id);
         create policy own on t using (id > 0); {decoys}
         create view pg_inherits as select public.format_type(0, 0) as inhrelid; create domain oid as int check (false);
-        set search_path = public, pg_catalog;\n.dump\n.schema t\n\\d\n\\d t\n\\di\n\\df\n\\dn\n\\du\n\\dp\n\\l\n\\sf strpos(name, text)\n"
+        set search_path = public, pg_catalog;\n.dump\n.schema t\n\\d\n\\d t\n\\di\n\\df\n\\dn\n\\du\n\\dp\n\\l\n\\sf strpos(name, text)\n\
+        \\d+\n\\d+ t\n\\di+\n\\l+\n\\dv\n\\dT+\n\\dD+\n\\dx\n\\sv public.pg_inherits\ntable t \\gdesc\n"
     );
     let ran = pipe(["sql"], &script);
     assert!(ran.code == 0 && ran.out.contains("CREATE TABLE t (") && ran.out.contains("Partition key:"), "{ran:?}");
