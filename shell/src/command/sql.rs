@@ -1,4 +1,4 @@
-//! `quorate sql`: the shell, on memory, a directory or a server.
+//! `quorate sql`: the shell, on memory, a directory, a data file or a server.
 
 mod target;
 
@@ -9,7 +9,7 @@ use super::{CommandContext, non_empty_env_var, runtime, units};
 use crate::client::TargetAddress;
 use crate::exit::{ExitStatus, Failure};
 use crate::render::Format;
-use crate::repl::{ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, history_file, interact};
+use crate::repl::{DataTarget, ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, history_file, interact};
 use clap::Args;
 use quorate::sql::types::Encoding;
 use std::path::{Path, PathBuf};
@@ -21,16 +21,17 @@ const EXAMPLES: &str = "\
 Examples:
   quorate sql                                   in memory
   quorate sql ./bank -e 'SELECT 1' -e '\\dt'     on a directory
+  quorate sql sales.csv -e 'TABLE sales'        on a CSV or JSON file
   quorate sql postgres://root@127.0.0.1:7432/postgres --format csv < a.sql";
 
 /// Variables of libpq that make a server the target if none is given.
 const SERVER_ENV_VARS: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
 
-/// SQL shell: in memory, on a directory, or on a server.
+/// SQL shell: in memory, on a directory, on a data file, or on a server.
 #[derive(Debug, Args)]
 #[command(before_help = EXAMPLES)]
 pub struct SqlArgs {
-    /// Directory, or URL or connection string of a server; in memory if left out or :memory:
+    /// Directory, data file (- is standard input), or URL or connection string of a server; in memory if left out or :memory:
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: Option<String>,
     /// Run a statement or meta-command and exit (repeatable; before files)
@@ -109,7 +110,14 @@ pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
         }
         None => TargetAddress::Memory,
     };
-    let opened = OpenedTarget::open(&runtime, &address)?;
+    let data = match &address {
+        TargetAddress::Directory(path) => DataTarget::detect(path)?,
+        _ => None,
+    };
+    let opened = match &data {
+        Some(data) => open_scratch_database(&runtime, data)?,
+        None => OpenedTarget::open(&runtime, &address)?,
+    };
     if interactive {
         context.print_progress(&format!(
             "quorate {} · {}   (\\? for help)",
@@ -121,9 +129,16 @@ pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
         context.print_progress(&format!("quorate: {}", opened.greeting));
     }
     let target = Arc::new(ShellTarget::new(context, runtime.clone(), opened));
-    let done = run_session(context, &args, &runtime, &target, interactive);
+    let done = run_session(context, &args, &runtime, &target, data.as_ref(), interactive);
     let closed = target.present().close(&runtime);
     done.and(closed)
+}
+
+/// The database for a data file, which counts as kept nowhere.
+fn open_scratch_database(runtime: &Runtime, data: &DataTarget) -> Result<OpenedTarget, Failure> {
+    let mut opened = OpenedTarget::open(runtime, &TargetAddress::Directory(data.directory().to_owned()))?;
+    (opened.directory, opened.is_new, opened.greeting) = (None, false, data.greeting());
+    Ok(opened)
 }
 
 fn run_session(
@@ -131,6 +146,7 @@ fn run_session(
     args: &SqlArgs,
     runtime: &Runtime,
     target: &Arc<ShellTarget>,
+    data: Option<&DataTarget>,
     interactive: bool,
 ) -> Result<(), Failure> {
     let options = args.options(context, interactive);
@@ -142,7 +158,10 @@ fn run_session(
     for (name, value) in &args.variables {
         shell.set_variable(name, value).map_err(|error| Failure { exit: ExitStatus::Usage, ..error.into() })?;
     }
-    let done = if interactive {
+    let reads_statements = (args.execute.is_empty() && args.file.is_empty()) || args.file.contains(&"-".into());
+    let done = if let Some(Err(failure)) = data.map(|data| shell.load_target(data, reads_statements)) {
+        Err(failure)
+    } else if interactive {
         let init = (!args.no_init).then(init_file).flatten();
         run_interactive(&mut shell, init.as_deref())
     } else {

@@ -3,7 +3,6 @@
 //! Invariant: a COPY whose data cannot be read to their end is given up, so that no part of them is kept.
 //! Invariant: the data in a script are consumed even if their COPY fails; they never run as statements.
 
-use super::csv::CsvNormalizer;
 use super::keyboard::InterruptListener;
 use super::lex::{TokenKind, tokenize};
 use super::run::{abandoned_statement_error, interruptible};
@@ -16,15 +15,17 @@ use crate::render::notice_text;
 use quorate::sql::types::Encoding;
 
 /// Data are sent in pieces of about this size.
-const CHUNK_BYTES: usize = 64 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// A data file whose rows the shell converts for COPY.
+pub(super) trait RowSource {
+    /// Reads a line or a record, and appends the row that it completes; false at the end.
+    fn read_row(&mut self, out: &mut Vec<u8>) -> Result<bool, SqlError>;
+}
 
 /// The lines that a COPY reads.
 pub(super) struct CopyData<'a> {
     origin: CopyOrigin<'a>,
-    /// A line that was read ahead for inspection.
-    first: Option<Vec<u8>>,
-    /// Normalizes the lines of a CSV file that COPY might misread.
-    tidy: Option<&'a mut CsvNormalizer>,
     lines: usize,
     ended: bool,
 }
@@ -34,13 +35,15 @@ pub(super) enum CopyOrigin<'a> {
     Script(&'a mut Script),
     /// All that is left of a file.
     File(LineSource),
+    /// A data file, which shows its own progress.
+    Rows(&'a mut dyn RowSource),
     /// Typed, or piped into a shell that has its statements from elsewhere.
     StandardInput,
 }
 
 impl<'a> CopyData<'a> {
     pub(super) fn new(origin: CopyOrigin<'a>) -> CopyData<'a> {
-        CopyData { origin, first: None, tidy: None, lines: 0, ended: false }
+        CopyData { origin, lines: 0, ended: false }
     }
 
     /// The data of a statement that stands in this script.
@@ -52,14 +55,6 @@ impl<'a> CopyData<'a> {
         })
     }
 
-    pub(super) fn starting_with(self, line: String) -> CopyData<'a> {
-        CopyData { first: Some(line.into_bytes()), ..self }
-    }
-
-    pub(super) fn with_normalizer(self, tidy: &'a mut CsvNormalizer) -> CopyData<'a> {
-        CopyData { tidy: Some(tidy), ..self }
-    }
-
     /// Skips the remaining data lines of a failed COPY in a script.
     pub(super) fn skip(&mut self) -> Result<(), SqlError> {
         while let (CopyOrigin::Script(script), false) = (&mut self.origin, self.ended) {
@@ -68,26 +63,31 @@ impl<'a> CopyData<'a> {
         Ok(())
     }
 
-    fn next_chunk(&mut self, encoding: Encoding, keyboard: &mut InterruptListener) -> Result<Vec<u8>, SqlError> {
-        let mut piece = Vec::new();
+    /// Replaces `piece` by the next lines.
+    fn read_chunk(
+        &mut self,
+        encoding: Encoding,
+        keyboard: &mut InterruptListener,
+        piece: &mut Vec<u8>,
+    ) -> Result<(), SqlError> {
+        piece.clear();
+        let mut line = Vec::new();
         while piece.len() < CHUNK_BYTES && !self.ended {
-            let line = match (self.first.take(), &mut self.origin) {
-                (Some(first), _) => first,
-                (None, CopyOrigin::Script(script)) => script.copy_line(encoding)?,
-                (None, CopyOrigin::File(source)) => source.line(encoding)?,
-                (None, CopyOrigin::StandardInput) => match keyboard.line(">> ")? {
-                    end if end.trim_end() == "\\." => Vec::new(),
-                    row => row.into_bytes(),
+            let mut has_row = false;
+            match &mut self.origin {
+                CopyOrigin::Script(script) => line = script.copy_line(encoding)?,
+                CopyOrigin::File(source) => source.read_line(encoding, &mut line)?,
+                CopyOrigin::Rows(rows) => has_row = rows.read_row(piece)?,
+                CopyOrigin::StandardInput => match keyboard.line(">> ")? {
+                    end if end.trim_end() == "\\." => line.clear(),
+                    row => line = row.into_bytes(),
                 },
-            };
-            self.ended = line.is_empty();
-            self.lines += usize::from(!self.ended);
-            match self.tidy.as_mut() {
-                Some(tidy) => tidy.normalize_line(&line, &mut piece)?,
-                None => piece.extend_from_slice(&line),
             }
+            self.ended = line.is_empty() && !has_row;
+            self.lines += usize::from(!self.ended);
+            piece.extend_from_slice(&line);
         }
-        keyboard.check().map(|()| piece)
+        keyboard.check()
     }
 }
 
@@ -99,11 +99,15 @@ impl Shell {
         out: &mut dyn ResultReceiver,
         data: &mut CopyData<'_>,
     ) -> Result<(), SqlError> {
-        let shows_waiting =
-            self.options.interactive && self.terminal.stderr && !matches!(data.origin, CopyOrigin::StandardInput);
-        let watched = self.connection.as_deref().filter(|_| shows_waiting);
-        let _waiting = watched.map(|connection| WaitingIndicator::begin(&self.runtime, &self.connector, connection));
+        let shows_waiting = self.options.interactive && self.terminal.stderr;
+        let begin_waiting = |shell: &Shell, is_shown: bool| {
+            let watched = shell.connection.as_deref().filter(|_| is_shown);
+            watched.map(|connection| WaitingIndicator::begin(&shell.runtime, &shell.connector, connection))
+        };
+        let is_file = matches!(data.origin, CopyOrigin::Script(_) | CopyOrigin::File(_));
+        let _sending = begin_waiting(self, shows_waiting && is_file);
         let sent = self.send(sql, data);
+        let _committing = begin_waiting(self, self.shows_file_progress() && matches!(data.origin, CopyOrigin::Rows(_)));
         let Some(connection) = self.connection.as_mut() else { return sent };
         if let Err(error) = sent {
             // Ignore the server's answer, which only repeats the reason.
@@ -139,8 +143,9 @@ impl Shell {
         // With an ENCODING option the database converts the bytes.
         let encoding = if specifies_encoding(sql) { Encoding::Utf8 } else { self.encoding };
         let connection = self.connection.as_mut().ok_or_else(|| SqlError::connection_error("no connection"))?;
+        let mut piece = Vec::new();
         while !data.ended {
-            let piece = data.next_chunk(encoding, &mut keyboard)?;
+            data.read_chunk(encoding, &mut keyboard, &mut piece)?;
             let Some(sent) = self.runtime.block_on(interruptible(connection.canceller(), connection.copy_data(&piece)))
             else {
                 self.connection = None;

@@ -4,11 +4,13 @@ use crate::client::SqlError;
 use std::io::Read;
 use std::path::Path;
 
+pub(super) const GZIP_SIGNATURE: &[u8] = b"\x1f\x8b";
+
 /// Signatures of binary files: offset, bytes, and advice for such a file.
 const BINARY_FILE_SIGNATURES: [(usize, &[u8], &str); 15] = [
     (0, b"\xff\xfe\0\0", "it is in UTF-32; save it as UTF-8"),
     (0, b"\0\0\xfe\xff", "it is in UTF-32; save it as UTF-8"),
-    (0, b"\x1f\x8b", "it is compressed with gzip; pipe it through zcat"),
+    (0, GZIP_SIGNATURE, "it is compressed with gzip; pipe it through zcat"),
     (0, b"\xfd7zXZ\0", "it is compressed with xz; pipe it through xzcat"),
     (0, b"\x28\xb5\x2f\xfd", "it is compressed with zstd; pipe it through zstdcat"),
     (0, b"\x04\x22\x4d\x18", "it is compressed with lz4; pipe it through lz4cat"),

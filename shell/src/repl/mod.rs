@@ -49,6 +49,7 @@ mod split;
 mod variables;
 mod waiting;
 
+pub(crate) use data::DataTarget;
 pub use demo::{DemoControl, DemoReply};
 pub use editor::history_file;
 pub use foreign::detect_binary_file;

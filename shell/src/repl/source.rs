@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   first bytes              the rest is
+//!   1F 8B                    compressed with gzip, and judged again when it is unpacked
 //!   EF BB BF                 UTF-8
 //!   FF FE, or xx 00          UTF-16 LE, converted to UTF-8
 //!   FE FF, or 00 xx          UTF-16 BE, converted to UTF-8
@@ -9,8 +10,9 @@
 //! ```
 //! A line ends with LF, CRLF or CR. Endings and the byte-order mark are handed on: inside of a string they are data.
 
-use super::foreign::detect_binary_format;
+use super::foreign::{GZIP_SIGNATURE, detect_binary_format};
 use crate::client::SqlError;
+use flate2::bufread::MultiGzDecoder;
 use quorate::sql::types::Encoding;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
@@ -29,6 +31,8 @@ pub(super) struct LineSource {
     reader: Box<dyn BufRead + Send>,
     /// Whether the source has shown that it is Unicode; `None` before the first read.
     is_unicode: Option<bool>,
+    /// The error of a peek, which the next read reports: a decoder may not repeat it.
+    failure: Option<io::Error>,
 }
 
 impl LineSource {
@@ -37,6 +41,7 @@ impl LineSource {
             name: name.to_owned(),
             reader: Box::new(BufReader::with_capacity(BUFFER_BYTES, reader)),
             is_unicode: None,
+            failure: None,
         }
     }
 
@@ -56,13 +61,45 @@ impl LineSource {
 
     /// The next line with its ending, converted from `encoding` unless the source shows its own; empty at the end.
     pub(super) fn line(&mut self, encoding: Encoding) -> Result<Vec<u8>, SqlError> {
-        let line = self.raw_line().map_err(|error| SqlError::io_action_error("read", &self.name, &error))?;
-        if encoding == Encoding::Utf8 || self.is_unicode == Some(true) {
-            return Ok(line);
+        let mut line = Vec::new();
+        self.read_line(encoding, &mut line).map(|()| line)
+    }
+
+    /// Like [`LineSource::line`], into a buffer that is used again.
+    pub(super) fn read_line(&mut self, encoding: Encoding, line: &mut Vec<u8>) -> Result<(), SqlError> {
+        line.clear();
+        self.append(encoding, line, LineSource::raw_line)
+    }
+
+    /// Appends some of the next bytes, for text that may have no line breaks; nothing at the end.
+    pub(super) fn read_more(&mut self, encoding: Encoding, out: &mut Vec<u8>) -> Result<(), SqlError> {
+        self.append(encoding, out, |source, out| {
+            let buffer = source.reader.fill_buf()?;
+            out.extend_from_slice(buffer);
+            let length = buffer.len();
+            source.reader.consume(length);
+            Ok(())
+        })
+    }
+
+    /// Converts to UTF-8 what `read` appends.
+    fn append(
+        &mut self,
+        encoding: Encoding,
+        out: &mut Vec<u8>,
+        read: fn(&mut LineSource, &mut Vec<u8>) -> io::Result<()>,
+    ) -> Result<(), SqlError> {
+        let start = out.len();
+        let done = match (self.failure.take(), self.is_unicode) {
+            (Some(error), _) => Err(error),
+            (None, None) => self.detect_unicode().and_then(|()| read(self, out)),
+            (None, Some(_)) => read(self, out),
+        };
+        done.map_err(|error| SqlError::io_action_error("read", &self.name, &error))?;
+        if encoding != Encoding::Utf8 && self.is_unicode != Some(true) && !out[start..].is_ascii() {
+            encoding.decode(&out.split_off(start), out);
         }
-        let mut converted = Vec::with_capacity(line.len());
-        encoding.decode(&line, &mut converted);
-        Ok(converted)
+        Ok(())
     }
 
     /// The next line as a string.
@@ -73,17 +110,16 @@ impl LineSource {
 
     /// Some of the bytes that come next; empty at the end.
     pub(super) fn peek_bytes(&mut self) -> &[u8] {
-        self.reader.fill_buf().unwrap_or_default()
+        self.reader.fill_buf().unwrap_or_else(|error| {
+            self.failure = Some(error);
+            &[]
+        })
     }
 
-    fn raw_line(&mut self) -> io::Result<Vec<u8>> {
-        if self.is_unicode.is_none() {
-            self.is_unicode = Some(self.detect_unicode()?);
-        }
-        let mut line = Vec::new();
+    fn raw_line(&mut self, line: &mut Vec<u8>) -> io::Result<()> {
         loop {
             let buffer = self.reader.fill_buf()?;
-            let end = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
+            let end = memchr::memchr2(b'\n', b'\r', buffer);
             let length = end.map_or(buffer.len(), |at| at + 1);
             line.extend_from_slice(&buffer[..length]);
             self.reader.consume(length);
@@ -98,12 +134,16 @@ impl LineSource {
             line.push(b'\n');
             self.reader.consume(1);
         }
-        Ok(line)
+        Ok(())
     }
 
     /// Detects Unicode from the first bytes. Waits for only two, because a pipe's writer may wait for an answer before
     /// it sends more.
-    fn detect_unicode(&mut self) -> io::Result<bool> {
+    fn detect_unicode(&mut self) -> io::Result<()> {
+        if self.reader.fill_buf()?.starts_with(GZIP_SIGNATURE) {
+            let packed = std::mem::replace(&mut self.reader, Box::new(io::empty()));
+            self.reader = Box::new(BufReader::with_capacity(BUFFER_BYTES, MultiGzDecoder::new(packed)));
+        }
         let available = self.reader.fill_buf()?;
         if let Some(what) = detect_binary_format(available) {
             return Err(io::Error::other(what));
@@ -115,13 +155,13 @@ impl LineSource {
             [0xfe, 0xff] | [0, 1..=255] => Some(u16::from_be_bytes),
             _ => None,
         };
-        let is_unicode = unit.is_some() || start == [0xef, 0xbb];
+        self.is_unicode = Some(unit.is_some() || start == [0xef, 0xbb]);
         let bytes = Cursor::new(start).chain(std::mem::replace(&mut self.reader, Box::new(io::empty())));
         self.reader = match unit {
             Some(unit) => Box::new(BufReader::new(Utf16Decoder { bytes, unit })),
             None => Box::new(bytes),
         };
-        Ok(is_unicode)
+        Ok(())
     }
 }
 
@@ -133,7 +173,7 @@ pub(super) fn with_encoding_hint(error: SqlError) -> SqlError {
     error.with_hint("If the file is in Windows-1252, use --encoding win1252 or \\encoding win1252.")
 }
 
-/// UTF-16 as UTF-8, a character per read.
+/// UTF-16 as UTF-8.
 struct Utf16Decoder<R> {
     bytes: R,
     unit: fn([u8; 2]) -> u16,
@@ -141,18 +181,22 @@ struct Utf16Decoder<R> {
 
 impl<R: BufRead> Read for Utf16Decoder<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        if self.bytes.fill_buf()?.is_empty() {
-            return Ok(0);
-        }
+        // Only the first character may wait for input: a character has at most four bytes in either encoding.
+        let available = self.bytes.fill_buf()?.len();
+        let characters = (available.min(out.len()) / 4).max(available.min(1));
         let units = std::iter::from_fn(|| {
             let mut pair = [0; 2];
             self.bytes.read_exact(&mut pair).is_ok().then(|| (self.unit)(pair))
         });
-        match char::decode_utf16(units).next() {
+        let (mut decoded, mut length) = (char::decode_utf16(units), 0);
+        for _ in 0..characters {
+            let Some(Ok(character)) = decoded.next() else {
+                return Err(io::Error::other("it begins as UTF-16, but has half of a character"));
+            };
             // `out` is the whole buffer of a `BufReader`.
-            Some(Ok(character)) => Ok(character.encode_utf8(out).len()),
-            _ => Err(io::Error::other("it begins as UTF-16, but has half of a character")),
+            length += character.encode_utf8(&mut out[length..]).len();
         }
+        Ok(length)
     }
 }
 
@@ -177,7 +221,7 @@ mod tests {
     #[test]
     fn what_is_not_text_is_named() {
         for (bytes, cause) in
-            [(&b"\xff\xfea"[..], "half of a character"), (b"\x1f\x8b\x08", "gzip"), (b"caf\xe9", "0xe9")]
+            [(&b"\xff\xfea"[..], "half of a character"), (b"PAR1\x15", "Parquet"), (b"caf\xe9", "0xe9")]
         {
             let error = LineSource::new("a", bytes).text_line(Encoding::Utf8).unwrap_err();
             assert!(error.message.contains(cause), "{error:?}");

@@ -1,5 +1,10 @@
 //! Scripts and data as editors and spreadsheets save them: the same result, or a message that names the cause.
 
+mod formats;
+mod queries;
+mod target;
+mod types;
+
 use crate::support::{Ran, pipe, quorate};
 use std::process::Stdio;
 
@@ -13,6 +18,25 @@ fn with_files(files: &[impl AsRef<[u8]>], commands: &str) -> Ran {
     }
     let args = ["sql", "-q", "--keep-going", "--format", "raw", "-e", CREATE, "-e", commands];
     quorate().args(args).current_dir(place.path()).stdin(Stdio::null()).output().unwrap().into()
+}
+
+/// A folder with these files.
+fn folder(files: &[(&str, &[u8])]) -> tempfile::TempDir {
+    let place = tempfile::tempdir().unwrap();
+    files.iter().for_each(|(name, bytes)| std::fs::write(place.path().join(name), bytes).unwrap());
+    place
+}
+
+/// Runs commands, going on after errors, in a folder with these files.
+fn with_named_files(files: &[(&str, &[u8])], commands: &str) -> Ran {
+    let (place, args) = (folder(files), ["sql", "-q", "--keep-going", "--format", "raw", "-e", commands]);
+    quorate().args(args).current_dir(place.path()).stdin(Stdio::null()).output().unwrap().into()
+}
+
+fn gzip(text: &str) -> Vec<u8> {
+    let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    std::io::Write::write_all(&mut packed, text.as_bytes()).unwrap();
+    packed.finish().unwrap()
 }
 
 /// The text in each form that is recognized without an option.

@@ -15,13 +15,14 @@
 mod record;
 mod value;
 
-pub(super) use record::CsvRecord;
-pub(super) use value::{CsvColumnKind, CsvSourceProgram, CsvValueFormat};
+pub(super) use record::{CsvField, CsvRecord};
+pub(super) use value::{
+    CsvColumnKind, CsvSourceProgram, CsvValueFormat, DATE_ORDER_HINT, THOUSANDS_SEPARATOR_HINT, ValueReader,
+    may_be_thousands_separator,
+};
 
 use crate::client::SqlError;
-use record::CsvField;
 use std::fmt::Display;
-use value::ValueReader;
 
 pub(super) const SKIP_TITLE_HINT: &str = "If a title stands above the header, pass over it with --skip LINES.";
 const CHOOSE_QUOTES_HINT: &str =
@@ -99,8 +100,8 @@ impl CsvNormalizer {
         if line.is_empty() {
             return self.record.expect_closed().and_then(|()| self.values.finish());
         }
-        let (number, begins) = (self.lines + 1, !self.record.has_open_quote());
-        self.lines = number + line.trim_ascii_end().iter().filter(|byte| **byte == b'\n').count();
+        self.lines += 1;
+        let (number, begins) = (self.lines, !self.record.has_open_quote());
         if begins {
             self.start = number;
         }
@@ -134,7 +135,7 @@ impl CsvNormalizer {
 
     /// Many programs write tabs and know no quoting; in their files a field may begin with a quote.
     fn check_quotes(&mut self) -> Result<(), SqlError> {
-        if self.layout.quotes.is_some() {
+        if self.layout.quotes.is_some() || self.record.plain_text().is_some() {
             return Ok(());
         }
         // COPY drops such quotes.
@@ -173,8 +174,8 @@ impl CsvNormalizer {
     /// delimiter in a value.
     fn check_width(&mut self) -> Result<(), SqlError> {
         let (found, columns) = (self.record.fields().len(), self.layout.fields.len());
-        let fits =
-            found >= columns && self.record.fields().skip(columns).all(|field| field.text.trim_ascii().is_empty());
+        let has_empty_rest = || self.record.fields().skip(columns).all(|field| field.text.trim_ascii().is_empty());
+        let fits = found == columns || (found > columns && has_empty_rest());
         if fits && *self.width.get_or_insert(found) == found {
             return Ok(());
         }
@@ -193,12 +194,27 @@ impl CsvNormalizer {
         Err(malformed_csv_error(format!("line {} has {found} {noun} instead of {expected}", self.start), hint))
     }
 
+    /// The record as it is, if COPY reads each of its values rightly.
+    fn verbatim_row(&self) -> Option<&[u8]> {
+        let row =
+            self.record.plain_text().filter(|row| *row != b"\\." && self.width == Some(self.layout.fields.len()))?;
+        let mut fields = self.record.fields().zip(&self.layout.fields);
+        fields.all(|(field, kind)| kind.is_some_and(|kind| self.values.is_verbatim(field.text, kind))).then_some(row)
+    }
+
     fn write(&mut self, out: &mut Vec<u8>) -> Result<(), SqlError> {
+        if let Some(row) = self.verbatim_row() {
+            out.extend_from_slice(row);
+            out.push(b'\n');
+            return Ok(());
+        }
         let loaded = self.record.fields().zip(&self.layout.fields).filter_map(|(field, kind)| Some((field, (*kind)?)));
         for (at, (field, kind)) in loaded.enumerate() {
-            out.extend((at > 0).then_some(b','));
+            if at > 0 {
+                out.push(b',');
+            }
             if let Some(value) = self.values.read(field, kind, self.start, &mut self.warnings)? {
-                push_value(&value, out);
+                push_value(value, out);
             }
         }
         out.push(b'\n');
@@ -212,12 +228,17 @@ fn malformed_csv_error(message: String, hint: &str) -> SqlError {
 }
 
 /// Appends a value, within quotes if COPY would misread it.
-fn push_value(value: &[u8], out: &mut Vec<u8>) {
+fn push_value(mut value: &[u8], out: &mut Vec<u8>) {
     if !matches!(value, b"" | b"\\.") && !value.iter().any(|byte| matches!(byte, b'"' | b',' | b'\r' | b'\n')) {
         return out.extend_from_slice(value);
     }
     out.push(b'"');
-    out.extend(value.iter().flat_map(|byte| std::iter::repeat_n(*byte, 1 + usize::from(*byte == b'"'))));
+    while let Some(at) = memchr::memchr(b'"', value) {
+        out.extend_from_slice(&value[..=at]);
+        out.push(b'"');
+        value = &value[at + 1..];
+    }
+    out.extend_from_slice(value);
     out.push(b'"');
 }
 

@@ -19,18 +19,20 @@ pub(in crate::repl) struct CsvField<'a> {
 pub(in crate::repl) struct CsvRecord {
     delimiter: u8,
     has_quotes: bool,
-    /// All fields, one after the other.
+    /// All fields, each followed by a comma.
     text: Vec<u8>,
     /// The end of each complete field in `text`, and whether it had quotes.
     ends: Vec<(usize, bool)>,
     /// The line of a quote that is not closed yet.
     open: Option<usize>,
+    /// Whether no field has a quote or a comma, so that `text` is valid CSV.
+    is_plain: bool,
 }
 
 impl CsvRecord {
     /// Without `has_quotes`, a quote is a character like any other.
     pub(in crate::repl) fn new(delimiter: u8, has_quotes: bool) -> CsvRecord {
-        CsvRecord { delimiter, has_quotes, text: Vec::new(), ends: Vec::new(), open: None }
+        CsvRecord { delimiter, has_quotes, text: Vec::new(), ends: Vec::new(), open: None, is_plain: false }
     }
 
     /// Whether the last line has ended within quotes.
@@ -39,10 +41,16 @@ impl CsvRecord {
     }
 
     pub(in crate::repl) fn fields(&self) -> impl ExactSizeIterator<Item = CsvField<'_>> {
-        self.ends.iter().enumerate().map(|(at, (end, is_quoted))| {
-            let start = at.checked_sub(1).map_or(0, |before| self.ends[before].0);
-            CsvField { text: &self.text[start..*end], is_quoted: *is_quoted }
+        let mut start = 0;
+        self.ends.iter().map(move |&(end, is_quoted)| CsvField {
+            text: &self.text[std::mem::replace(&mut start, end + 1)..end],
+            is_quoted,
         })
+    }
+
+    /// The fields with commas between them, if none needs quotes.
+    pub(super) fn plain_text(&self) -> Option<&[u8]> {
+        self.text.strip_suffix(b",").filter(|_| self.is_plain)
     }
 
     /// Reads a line with its ending. It begins a new record unless quotes are open.
@@ -53,6 +61,12 @@ impl CsvRecord {
         }
         let length = line.iter().rposition(|byte| !matches!(byte, b'\r' | b'\n')).map_or(0, |last| last + 1);
         let (mut rest, ending) = line.split_at(length);
+        let special = if self.delimiter == b',' { b'"' } else { b',' };
+        self.is_plain = !self.has_open_quote() && memchr::memchr2(b'"', special, rest).is_none();
+        if self.is_plain {
+            self.split_plain_line(rest);
+            return Ok(());
+        }
         while let Some(behind) = rest.get(self.read_field(rest, number)? + 1..) {
             rest = behind;
         }
@@ -60,6 +74,21 @@ impl CsvRecord {
             self.text.extend_from_slice(ending);
         }
         if self.text.len() > MAX_RECORD_BYTES { self.expect_closed() } else { Ok(()) }
+    }
+
+    /// Most lines have no quotes, and are copied in one piece.
+    fn split_plain_line(&mut self, line: &[u8]) {
+        self.text.extend_from_slice(line);
+        for end in memchr::memchr_iter(self.delimiter, line) {
+            self.text[end] = b',';
+            self.ends.push((end, false));
+        }
+        self.end_field(false);
+    }
+
+    fn end_field(&mut self, is_quoted: bool) {
+        self.ends.push((self.text.len(), is_quoted));
+        self.text.push(b',');
     }
 
     /// Fails if quotes are open.
@@ -70,7 +99,7 @@ impl CsvRecord {
     /// Reads the field at the start of `text`, or its part in this line; returns its length.
     fn read_field(&mut self, text: &[u8], line: usize) -> Result<usize, SqlError> {
         let delimiter = self.delimiter;
-        let end_from = |at: usize| at + text[at..].iter().take_while(|byte| **byte != delimiter).count();
+        let end_from = |at: usize| memchr::memchr(delimiter, &text[at..]).map_or(text.len(), |length| at + length);
         let lead = text.iter().take_while(|byte| **byte == b' ' && delimiter != b' ').count();
         let (lead, inside) = match self.open {
             Some(_) => (0, 0),
@@ -93,25 +122,25 @@ impl CsvRecord {
         }
         self.unquote(&text[..lead], &text[inside..closing]);
         self.text.extend_from_slice(behind);
-        self.ends.push((self.text.len(), true));
+        self.end_field(true);
         self.open = None;
         Ok(end)
     }
 
     fn push_unquoted_field(&mut self, text: &[u8]) -> usize {
         self.text.extend_from_slice(text);
-        self.ends.push((self.text.len(), false));
+        self.end_field(false);
         text.len()
     }
 
     /// Appends the spaces before a quote, and the text after it, in which quotes come in pairs.
-    fn unquote(&mut self, spaces: &[u8], quoted: &[u8]) {
+    fn unquote(&mut self, spaces: &[u8], mut quoted: &[u8]) {
         self.text.extend_from_slice(spaces);
-        let mut is_first = false;
-        self.text.extend(quoted.iter().filter(|byte| {
-            is_first = **byte == b'"' && !is_first;
-            !is_first
-        }));
+        while let Some(at) = memchr::memchr(b'"', quoted) {
+            self.text.extend_from_slice(&quoted[..=at]);
+            quoted = quoted.get(at + 2..).unwrap_or_default();
+        }
+        self.text.extend_from_slice(quoted);
     }
 
     fn quoting_error(&self, line: usize, cause: &str) -> SqlError {
@@ -122,7 +151,7 @@ impl CsvRecord {
 /// The position of the closing quote, searching from `at`.
 fn closing_quote(text: &[u8], mut at: usize) -> Option<usize> {
     loop {
-        at += text[at..].iter().position(|byte| *byte == b'"')?;
+        at += memchr::memchr(b'"', &text[at..])?;
         if text.get(at + 1) != Some(&b'"') {
             return Some(at);
         }

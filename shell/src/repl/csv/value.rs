@@ -11,11 +11,10 @@
 use super::Warnings;
 use super::record::CsvField;
 use crate::client::SqlError;
-use std::borrow::Cow;
 
-const DATE_ORDER_HINT: &str = "Say in which order dates are written: --dates dmy, or --dates mdy.";
+pub(in crate::repl) const DATE_ORDER_HINT: &str = "Say in which order dates are written: --dates dmy, or --dates mdy.";
 const NULL_MARKER_HINT: &str = "Say how a missing value is written: --null NA, or --null ''.";
-const THOUSANDS_SEPARATOR_HINT: &str =
+pub(in crate::repl) const THOUSANDS_SEPARATOR_HINT: &str =
     "Save the numbers with one kind of decimal mark, and without separators of thousands.";
 
 /// The types of columns, as far as they are read differently.
@@ -27,6 +26,10 @@ pub(in crate::repl) enum CsvColumnKind {
     Fraction,
     /// Dates and timestamps.
     Date,
+    /// Numbers whose commas are known to be decimal marks.
+    DecimalComma,
+    /// Dates that are known to begin with the day, or with the month, unless they begin with the year.
+    OrderedDate { is_day_first: bool },
     /// Other types of which neither `NA` nor the empty text is a value.
     Scalar,
 }
@@ -59,41 +62,91 @@ type ValueWithLine = Option<(usize, String)>;
 
 /// The state between the values of one file.
 #[derive(Debug, Default)]
-pub(super) struct ValueReader {
+pub(in crate::repl) struct ValueReader {
     pub(super) spelling: CsvValueFormat,
     /// The first fractions with a point and with a comma.
     point: ValueWithLine,
     comma: ValueWithLine,
     /// Whether a comma was seen that cannot be a thousands separator.
     has_decimal_comma: bool,
+    /// The last value that was spelled anew.
+    respelled: Vec<u8>,
 }
 
 impl ValueReader {
-    pub(super) fn new(spelling: CsvValueFormat) -> ValueReader {
+    pub(in crate::repl) fn new(spelling: CsvValueFormat) -> ValueReader {
         ValueReader { spelling, ..ValueReader::default() }
     }
 
+    /// Whether [`ValueReader::read`] would neither change an unquoted field nor learn from it. False if in doubt.
+    #[inline]
+    pub(super) fn is_verbatim(&self, text: &[u8], kind: CsvColumnKind) -> bool {
+        match (kind, text) {
+            (_, []) => true,
+            _ if self.spelling.null.is_some() => false,
+            (CsvColumnKind::Text, _) => text != b"NA",
+            (_, [..=b' ' | b'N', ..]) => false,
+            (CsvColumnKind::Scalar, _) => true,
+            (CsvColumnKind::Date, _) => begins_with_year(text),
+            (CsvColumnKind::Fraction, _) => {
+                let points = text.iter().filter(|byte| **byte == b'.').count();
+                points == 0 || (points == 1 && self.point.is_some())
+            }
+            _ => false,
+        }
+    }
+
     /// The text that COPY gets for a field; `None` for NULL.
-    pub(super) fn read<'a>(
-        &mut self,
+    pub(in crate::repl) fn read<'a>(
+        &'a mut self,
         field: CsvField<'a>,
         kind: CsvColumnKind,
         line: usize,
         warnings: &mut Warnings,
-    ) -> Result<Option<Cow<'a, [u8]>>, SqlError> {
+    ) -> Result<Option<&'a [u8]>, SqlError> {
         if self.is_null(field, kind, line, warnings) {
             return Ok(None);
         }
+        let text = field.text;
         match kind {
-            CsvColumnKind::Fraction => return self.normalize_decimal_comma(field.text, line).map(Some),
-            CsvColumnKind::Date if self.spelling.doubts_dates => check_date(field.text, line, warnings)?,
+            CsvColumnKind::Fraction => self.check_decimal_mark(text, line)?,
+            CsvColumnKind::Date if self.spelling.doubts_dates && !begins_with_year(text) => {
+                check_date(text, line, warnings)?
+            }
             _ => {}
         }
-        Ok(Some(field.text.into()))
+        Ok(Some(match kind {
+            CsvColumnKind::Fraction | CsvColumnKind::DecimalComma => self.with_decimal_point(text),
+            CsvColumnKind::OrderedDate { is_day_first } => self.with_year_first(text.trim_ascii(), is_day_first),
+            _ => text,
+        }))
+    }
+
+    fn with_decimal_point<'a>(&'a mut self, number: &'a [u8]) -> &'a [u8] {
+        let Some(at) = number.iter().position(|byte| *byte == b',') else { return number };
+        number.clone_into(&mut self.respelled);
+        self.respelled[at] = b'.';
+        &self.respelled
+    }
+
+    /// A date in the order that the database reads alike under every `DateStyle`.
+    fn with_year_first<'a>(&'a mut self, date: &'a [u8], is_day_first: bool) -> &'a [u8] {
+        let mut parts = date.splitn(3, |byte| !byte.is_ascii_digit());
+        let (Some(first @ ([_] | [_, _])), Some(second), Some((year, time))) =
+            (parts.next(), parts.next(), parts.next().and_then(|rest| rest.split_at_checked(4)))
+        else {
+            return date;
+        };
+        let (month, day) = if is_day_first { (second, first) } else { (first, second) };
+        self.respelled.clear();
+        for part in [year, b"-", month, b"-", day, time] {
+            self.respelled.extend_from_slice(part);
+        }
+        &self.respelled
     }
 
     /// Called after the last value. Fails if it is still ambiguous whether commas are decimal marks.
-    pub(super) fn finish(&self) -> Result<(), SqlError> {
+    pub(in crate::repl) fn finish(&self) -> Result<(), SqlError> {
         let is_clear = self.has_decimal_comma || self.spelling.decimal_comma;
         let Some((line, number)) = self.comma.as_ref().filter(|_| !is_clear) else { return Ok(()) };
         let message = format!("line {line}: the comma in \"{number}\" may be a decimal mark or separate thousands");
@@ -124,8 +177,8 @@ impl ValueReader {
         }
     }
 
-    /// Replaces the decimal comma of a number by a point.
-    fn normalize_decimal_comma<'a>(&mut self, text: &'a [u8], line: usize) -> Result<Cow<'a, [u8]>, SqlError> {
+    /// Refuses a number whose point or comma contradicts the file's other numbers.
+    fn check_decimal_mark(&mut self, text: &[u8], line: usize) -> Result<(), SqlError> {
         let example = || (line, String::from_utf8_lossy(text).into_owned());
         if text.contains(&b'.') {
             self.point.get_or_insert_with(example);
@@ -144,25 +197,28 @@ impl ValueReader {
             (Some((one, point)), Some((other, comma))) => {
                 format!("\"{point}\" in line {one} has a point, but \"{comma}\" in line {other} has a comma")
             }
-            _ => return Ok(comma.map_or(text.into(), |at| [&text[..at], b".", &text[at + 1..]].concat().into())),
+            _ => return Ok(()),
         };
         Err(SqlError::usage_error(message).with_hint(THOUSANDS_SEPARATOR_HINT))
     }
 }
 
-/// Whether a comma between these digits could separate thousands.
-fn may_be_thousands_separator(before: &[u8], after: &[u8]) -> bool {
+/// Whether a mark between these digits could separate thousands.
+pub(in crate::repl) fn may_be_thousands_separator(before: &[u8], after: &[u8]) -> bool {
     let digits = before.iter().filter(|byte| byte.is_ascii_digit());
     matches!(digits.clone().next(), Some(b'1'..=b'9')) && digits.count() <= 3 && after.trim_ascii().len() == 3
 }
 
+fn begins_with_year(date: &[u8]) -> bool {
+    date.first_chunk::<4>().is_some_and(|year| year.iter().all(u8::is_ascii_digit))
+}
+
 /// Refuses a date with points that would be read month first, and warns of others that could be read day first.
 fn check_date(value: &[u8], line: usize, warnings: &mut Warnings) -> Result<(), SqlError> {
-    let value = String::from_utf8_lossy(value);
-    let date = value.split_whitespace().next().unwrap_or_default();
-    let parts: Vec<&str> = date.split(['.', '/', '-']).collect();
+    let date = str::from_utf8(value).unwrap_or_default().split_whitespace().next().unwrap_or_default();
+    let mut parts = date.split(['.', '/', '-']);
     let number = |text: &str| text.parse::<u8>().ok().filter(|_| text.len() <= 2);
-    let [first, second, _] = parts[..] else { return Ok(()) };
+    let [Some(first), Some(second), Some(_), None] = [(); 4].map(|()| parts.next()) else { return Ok(()) };
     let (Some(first), Some(second @ ..=12)) = (number(first), number(second)) else { return Ok(()) };
     if first == second {
         return Ok(());

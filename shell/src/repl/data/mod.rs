@@ -1,34 +1,37 @@
-//! Data files as tables.
+//! Data files as tables: `.import`, `FROM 'sales.csv'` and `quorate sql sales.csv`.
+//!
+//! ```text
+//!   .import ────────────────────┐                  ┌─► delimited ─► csv ─┐
+//!   FROM 'file' ─► paths ─► tables ─► file ─► load ┤                     ├─► CREATE TABLE; COPY
+//!   quorate sql FILE ─► target ─┘                  └─► documents ─► json ┘
+//! ```
+//!
+//! | files | job |
+//! |---|---|
+//! | `paths`, `tables` | the files that a statement names, and their temporary tables |
+//! | `target` | a file in place of a database |
+//! | `file`, `load` | files and pipes; the format, and the statements of a load |
+//! | `delimited`, `layout`, `header` | CSV: its rows, its first lines, and the columns of its fields |
+//! | `documents`, `json` | JSON: its rows and its syntax |
+//! | `types` | the type of a column, from a first pass over the whole file |
+//!
+//! Invariant: only the shell opens a path; the database gets rows.
+//! Invariant: a statement that is valid without files keeps its meaning.
+//! Invariant: memory does not grow with the size of a file.
 
-use super::shell::Shell;
-use crate::client::SqlError;
-use std::path::PathBuf;
+mod delimited;
+mod documents;
+mod file;
+mod header;
+mod json;
+mod layout;
+mod load;
+mod paths;
+mod tables;
+mod target;
+mod types;
 
-/// The files that the statements of a shell have named.
-#[derive(Default)]
-pub(super) struct FileTables {
-    /// The temporary directory of `quorate sql FILE`.
-    pub(super) scratch: Option<PathBuf>,
-}
-
-impl Shell {
-    /// Calls `run` with the statement in which tables stand for the files that it names.
-    pub(super) fn with_file_tables(
-        &mut self,
-        sql: &str,
-        run: &mut dyn FnMut(&mut Shell, &str) -> Result<(), SqlError>,
-    ) -> Result<(), SqlError> {
-        run(self, sql)
-    }
-
-    /// Shows the columns of a file for `\d`, which has failed with `error`.
-    pub(super) fn describe_file(&mut self, _: &str, error: SqlError) -> Result<(), SqlError> {
-        Err(error)
-    }
-}
-
-/// Ends the process at a signal, which runs no destructor that would remove the temporary directory.
-pub(super) fn exit_removing(scratch: Option<&std::path::Path>, code: i32) -> ! {
-    drop(scratch.map(std::fs::remove_dir_all));
-    std::process::exit(code)
-}
+pub(super) use load::{LoadOptions, column_names};
+pub(super) use tables::{FileTables, table_name_of};
+pub(crate) use target::DataTarget;
+pub(super) use target::exit_removing;

@@ -24,7 +24,6 @@ mod dependencies;
 mod describe;
 pub(super) mod display;
 mod dump;
-mod header;
 mod help;
 mod import;
 mod last;

@@ -1,8 +1,8 @@
-//! The first line of a file for `.import`, and the columns that it sends the fields to.
+//! The first line of a file, and the columns that it sends the fields to.
 //!
 //! ```text
 //!   the table      the first line
-//!   is new         names its columns, all of type text
+//!   is new         names its columns
 //!   exists         is a header if each field names a column, in any order; a row if none does; else an error
 //! ```
 //! A header may begin with fields without a name, which pandas and R write above the names of rows, and may end with
@@ -13,14 +13,24 @@ use crate::repl::csv::{CsvColumnKind, SKIP_TITLE_HINT};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The bytes of a name that the server keeps.
-const MAX_NAME_BYTES: usize = 63;
+pub(super) const MAX_NAME_BYTES: usize = 63;
 
-/// A column that takes values.
+/// A column of the table.
 #[derive(Clone, Debug)]
 pub(super) struct HeaderColumn {
     pub(super) name: String,
     pub(super) kind: CsvColumnKind,
+    /// The type, as `format_type` names it.
+    pub(super) ty: String,
     pub(super) has_default: bool,
+    pub(super) is_generated: bool,
+}
+
+impl HeaderColumn {
+    /// A column of a new table.
+    pub(super) fn new(name: String, (ty, kind): (&str, CsvColumnKind)) -> HeaderColumn {
+        HeaderColumn { name, kind, ty: ty.to_owned(), has_default: false, is_generated: false }
+    }
 }
 
 /// The fields without the empty ones at their end.
@@ -38,16 +48,8 @@ pub(super) fn default_name(at: usize) -> String {
     format!("column{}", at + 1)
 }
 
-/// The columns of a new table, with names in lower case as SQL would fold them.
-pub(super) fn new_columns(fields: &[String]) -> Vec<HeaderColumn> {
-    distinct_names(fields)
-        .into_iter()
-        .map(|name| HeaderColumn { name, kind: CsvColumnKind::Text, has_default: false })
-        .collect()
-}
-
-/// A name of its own for each field. The second `note` is `note_2`.
-fn distinct_names(fields: &[String]) -> Vec<String> {
+/// A name of its own for each field, in lower case as SQL would fold it. The second `note` is `note_2`.
+pub(super) fn distinct_names(fields: &[String]) -> Vec<String> {
     let cut = |name: &str, room: usize| name[..name.floor_char_boundary(MAX_NAME_BYTES - room)].to_owned();
     let written: Vec<String> = fields.iter().map(|field| cut(&field.to_ascii_lowercase(), 0)).collect();
     let (mut taken, mut counts) = (BTreeSet::from_iter(written.clone()), BTreeMap::new());
@@ -69,6 +71,13 @@ fn distinct_names(fields: &[String]) -> Vec<String> {
     names
 }
 
+/// The column with this name, or else with one that differs only in case and in the marks between words.
+pub(super) fn find_column<'c>(columns: &'c [HeaderColumn], name: &str) -> Option<&'c HeaderColumn> {
+    let plain = |name: &str| name.to_lowercase().replace([' ', '_', '-'], "");
+    let exact = columns.iter().find(|column| column.name == name);
+    exact.or_else(|| columns.iter().find(|column| plain(&column.name) == plain(name)))
+}
+
 /// The column of each field, if the fields are a header. With `skip`, a line that is only partly a header is a row.
 ///
 /// A field without a name goes to the column in its place, unless that has another field or a default: an index of
@@ -81,11 +90,7 @@ pub(super) fn named_columns(
     if skip == Some(0) && fields.iter().any(String::is_empty) {
         return Ok(None);
     }
-    let plain = |name: &str| name.to_lowercase().replace([' ', '_', '-'], "");
-    let column = |field: &String| {
-        let exact = columns.iter().find(|column| column.name == *field);
-        exact.or_else(|| columns.iter().find(|column| plain(&column.name) == plain(field)))
-    };
+    let column = |field: &String| find_column(columns, field);
     let has_gaps = fields.iter().any(String::is_empty);
     let named_end = trim_trailing_empty(fields).len();
     // One word among empty fields is more likely a row whose value happens to be the name of a column.
@@ -123,7 +128,7 @@ pub(super) fn looks_like_header(fields: &[String], columns: usize) -> bool {
     fields.iter().take(columns).skip(count_leading_unnamed(fields)).all(|field| looks_like_name(field))
 }
 
-fn looks_like_name(field: &str) -> bool {
+pub(super) fn looks_like_name(field: &str) -> bool {
     field.starts_with(|c: char| c.is_alphabetic() || c == '_') && !field.contains('@')
 }
 
