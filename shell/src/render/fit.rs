@@ -22,7 +22,7 @@ const MAX_CUT_WORD_WIDTH: usize = 16;
 /// The least width of a column of text, if all columns must be shown.
 const MIN_WRAPPED_WIDTH: usize = 6;
 /// Words up to this width are kept whole before any column gets room for more than one word.
-const MAX_WORD_WIDTH: usize = 24;
+const MAX_WORD_WIDTH: usize = 32;
 
 /// The treatment of a grid that is wider than the terminal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -101,8 +101,12 @@ pub(super) fn fit_columns(demands: &[Demand], most: usize, fit: Fit) -> Option<(
 
     // Hand out the spare room, one column of the terminal at a time.
     let mut spare = room - grid_width(&widths);
-    let goals: [fn(&Demand) -> usize; 3] =
-        [|demand| demand.word.min(MAX_WORD_WIDTH), |demand| demand.full.min(MAX_WORD_WIDTH), |demand| demand.full];
+    let goals: [fn(&Demand) -> usize; 4] = [
+        |demand| demand.content.min(MIN_CUT_WIDTH),
+        |demand| demand.word.min(MAX_WORD_WIDTH),
+        |demand| demand.full.min(MAX_WORD_WIDTH),
+        |demand| demand.full,
+    ];
     for goal in goals {
         while spare > 0
             && let Some(at) = (0..widths.len()).filter(|at| widths[*at] < goal(shown[*at])).min_by_key(|at| widths[*at])
