@@ -64,3 +64,24 @@ pub(crate) fn wrap(line: &str, most: usize, hang: usize) -> Vec<String> {
     }
     lines
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cut_drops_the_whole_of_a_number() {
+        assert_eq!([8, 9, 10].map(|most| cut("{10,20.75,3}", most)), ["{10,…", "{10,…", "{10,20.75…"]);
+        assert_eq!(cut("a 1e+10 b", 4), "a …");
+    }
+
+    #[test]
+    fn wrapped_lines_fit_and_lose_nothing() {
+        let line = "      日本語 a_b,c 1234567890.5 e\u{301}❤\u{FE0F} (x)";
+        for most in 6..40 {
+            let lines = wrap(line, most, 4);
+            assert!(lines.iter().all(|line| width(line) <= most), "{lines:?}");
+            assert_eq!(lines.concat().replace(' ', ""), line.replace(' ', ""));
+        }
+    }
+}

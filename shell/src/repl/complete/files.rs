@@ -1,6 +1,8 @@
 //! Names of files and directories.
 
 use super::Candidate;
+use super::scope::Source;
+use crate::repl::data::{column_names, table_name_of};
 use crate::repl::lex::literal;
 use crate::repl::meta::path;
 
@@ -43,7 +45,8 @@ pub(super) fn paths_as_arguments(typed: &str, is_quoted: bool, only_directories:
     wanted.map(|path| if is_quoted || !is_plain(&path) { in_string(path) } else { as_word(&path) }).collect()
 }
 
-/// The columns of the data file that a string names.
-pub(super) fn file_columns(_string: &str) -> Vec<String> {
-    Vec::new()
+/// The data file that a string names, as the source of a query.
+pub(super) fn file_source(string: &str) -> Option<Source> {
+    let file = string.strip_prefix('\'')?.strip_suffix('\'')?.replace("''", "'");
+    Some(Source { name: table_name_of(&file).trim_matches('"').to_owned(), columns: column_names(&path(&file)) })
 }

@@ -197,3 +197,26 @@ impl<'a> Choice<'a> {
         found
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_part_of_a_line_can_be_completed_at_any_place() {
+        let mut completer = NameCompleter { schema: Arc::default() };
+        for line in [
+            "with c(é) as (select t.*, 1::int from (a.b t)) select \"日\".x from c, 'f' u(x)); set a.b = .",
+            ")). as ( union , on $$ /* \\d+ s.\"é 'x\n.import --skip 'é''",
+        ] {
+            let places: Vec<usize> = (0..=line.len()).filter(|at| line.is_char_boundary(*at)).collect();
+            for (start, cursor) in places.iter().flat_map(|start| places.iter().map(move |cursor| (*start, *cursor))) {
+                let (part, cursor) = (&line[start..], cursor.saturating_sub(start));
+                let found = completer.complete(part, cursor);
+                assert!(
+                    found.suggestions().iter().all(|it| it.span.end == cursor && part.is_char_boundary(it.span.start))
+                );
+            }
+        }
+    }
+}

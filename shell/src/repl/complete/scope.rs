@@ -6,6 +6,7 @@
 //! No parser accepts half a statement, so this reads words and parentheses only.
 
 use super::catalog::table_columns;
+use super::files::file_source;
 use super::keywords::has_word;
 use crate::repl::lex::TokenKind;
 use crate::repl::schema::Schema;
@@ -122,14 +123,15 @@ impl<'a> Statement<'a> {
         }
         let (mut positions, mut is_in_list) = (Vec::new(), false);
         for at in self.top_level(range) {
+            // These words have other uses too, and ON names the table of an index, a trigger or a right.
             let is_other_use = self.is(at, "FROM") && (self.follows(at, 1, "DISTINCT") || self.is(0, "COPY REVOKE"))
                 || self.is(at, "UPDATE") && self.follows(at, 1, "DO FOR ON KEY THEN")
                 || self.is(at, "USING") && !self.is(0, "DELETE MERGE");
-            let is_owner = self.is(at, "ON")
+            let is_on_table = self.is(at, "ON")
                 && self.is(0, "CREATE GRANT REVOKE")
                 && !is_in_list
                 && !self.is(at + 1, "DELETE UPDATE");
-            if self.is(at, SOURCE_WORDS) && !is_other_use || is_owner || is_in_list && self.is(at, ",") {
+            if self.is(at, SOURCE_WORDS) && !is_other_use || is_on_table || is_in_list && self.is(at, ",") {
                 positions.extend((at + 1..).find(|at| !self.is(*at, "ONLY LATERAL IF NOT EXISTS")));
                 is_in_list = true;
             } else if self.is(at, CLAUSE_WORDS) || self.is(at, "ADD ALTER DROP CONFLICT") {
@@ -156,29 +158,32 @@ impl<'a> Statement<'a> {
         while self.is(last + 1, ".") {
             last += 2;
         }
-        let (mut name, mut after) = (self.name(last), self.next(last));
-        let mut columns = match self.words.get(last)?.kind {
-            _ if self.is(start, "(") => self.output_columns(self.inside(start)),
-            TokenKind::Text => super::files::file_columns(self.words[last].text),
-            _ => match self.common_table_named(last).filter(|_| last == start) {
-                Some(at) => self.common_table_columns(at),
-                None if name.is_none() => return None,
-                None => table_columns(
-                    self.catalog,
-                    &self.words[start..=last].iter().map(|word| word.text).collect::<String>(),
-                ),
-            },
+        let mut source = match self.words.get(last)? {
+            Word { kind: TokenKind::Text, text } => file_source(text)?,
+            Word { text: "(", .. } => Source { name: String::new(), columns: self.output_columns(self.inside(last)) },
+            _ => Source { name: self.name(last)?, columns: self.columns_of_name(start, last) },
         };
+        let mut after = self.next(last);
         // The arguments of a function, or the columns of an INSERT.
         if self.is(after, "(") {
             after = self.next(after);
         }
         after += usize::from(self.is(after, "AS"));
         if let Some(alias) = self.name(after) {
-            self.rename_columns(after + 1, &mut columns);
-            name = Some(alias);
+            self.rename_columns(after + 1, &mut source.columns);
+            source.name = alias;
         }
-        Some(Source { name: name.unwrap_or_default(), columns })
+        Some(source)
+    }
+
+    /// The columns of the common table expression or the table that the words from `first` to `last` name.
+    fn columns_of_name(&self, first: usize, last: usize) -> Vec<String> {
+        match self.common_table_named(last).filter(|_| first == last) {
+            Some(definition) => self.common_table_columns(definition),
+            None => {
+                table_columns(self.catalog, &self.words[first..=last].iter().map(|word| word.text).collect::<String>())
+            }
+        }
     }
 
     /// Replaces the first columns by the names in the parenthesis at `open`, if there is one.
