@@ -26,6 +26,7 @@ fn a_file_stands_wherever_a_query_names_a_table() {
          create table t as table 'sales.csv';
          insert into t select * from 'sales.csv' on conflict do nothing;
          update t set qty = t.qty + sales.qty from 'sales.csv' where sales.id = t.id;
+         prepare u as update t set qty = 0 from 'sales.csv' s where s.id < 0; execute u;
          delete from t using 'Order Lines.json' o where o.id = t.id and name = 'nail';
          merge into t using 'sales.csv' s on s.id = t.id when not matched then insert values (s.id, s.qty);
          select sum(qty) from t;
@@ -45,6 +46,8 @@ fn other_strings_keep_their_meaning() {
          select 1 as from, 'x' from (values (1), ('2')) v where 'x' in ('y', 'x') order by 1, 'x'::text limit 1;
          select * from (select 'y', 'x') s join (select 1) u on 'x' is distinct from 'x' or true group by 1, 2, 3, 'x'::text;
          create function f() returns text language sql as $$ select 'from ''x''' $$; select f();
+         create table p (update text); select substring(update from 'a.b') from p;
+         create policy p on p for delete using ('a.b' = update);
          with x as (select 'query') select * from 'x';
          create table x as select 'table' as a; select * from 'x'; select * from 'public'.'x';
          create table \"sales.csv\" as select 'table'; select * from 'sales.csv'; delete from 'x';",

@@ -56,6 +56,7 @@ fn decimal_marks_are_not_guessed() {
         ],
     );
     assert_eq!(warnings.matches("WARNING").count(), 3, "{warnings}");
+    assert_detects('\t', &[("1.500|99", "text"), ("1.500|2.250", "numeric 1.500|2.250")]);
 }
 
 #[test]

@@ -77,10 +77,6 @@ impl Shell {
             let error = SqlError::usage_error("standard input holds the statements, so it has no data");
             return Err(error.with_hint("Pass the statements with -e or -f."));
         }
-        if is_stdin && self.options.interactive {
-            return Err(SqlError::usage_error("standard input is the terminal")
-                .with_hint("Type rows with COPY ... FROM STDIN."));
-        }
         let failed = |error: io::Error| SqlError::io_action_error("open", &name, &error);
         let shows_progress = self.shows_file_progress();
 
@@ -99,7 +95,10 @@ impl Shell {
             };
             #[expect(clippy::disallowed_methods, reason = "at its end, the runtime would wait for a blocking task")]
             std::thread::Builder::new().spawn(work).map_err(failed)?;
-            keyboard.wait(spooled)?.unwrap_or_else(|error| Err(io::Error::other(error)))
+            keyboard
+                .wait(spooled)
+                .inspect_err(|_| erase_line(shows_progress))?
+                .unwrap_or_else(|error| Err(io::Error::other(error)))
         };
         let file = file.map_err(failed)?;
         let metadata = file.metadata().map_err(failed)?;
@@ -112,7 +111,8 @@ impl Shell {
 fn spool(path: PathBuf, mut progress: Option<Progress>, done: &oneshot::Sender<io::Result<File>>) -> io::Result<File> {
     let mut pipe =
         if is_standard_input(&path) { io::stdin().as_fd().try_clone_to_owned()?.into() } else { File::open(path)? };
-    let is_device = pipe.metadata()?.file_type().is_char_device() && !pipe.is_terminal();
+    let is_typed = pipe.is_terminal();
+    let is_device = pipe.metadata()?.file_type().is_char_device() && !is_typed;
     let (mut file, mut buffer, mut total) = (tempfile::tempfile()?, vec![0; SPOOL_BUFFER_BYTES], 0);
     while !done.is_closed() {
         let length = match pipe.read(&mut buffer) {
@@ -124,9 +124,13 @@ fn spool(path: PathBuf, mut progress: Option<Progress>, done: &oneshot::Sender<i
         };
         file.write_all(&buffer[..length])?;
         total += length as u64;
-        if let Some(progress) = &mut progress {
+        if let Some(progress) = progress.as_mut().filter(|_| !is_typed && !done.is_closed()) {
             progress.show(total, None);
         }
+    }
+    // After ^C the line on the screen is the prompt, which must not be erased.
+    if let Some(progress) = &mut progress {
+        progress.is_visible &= !done.is_closed();
     }
     Ok(file)
 }
@@ -185,8 +189,12 @@ impl Progress {
 
 impl Drop for Progress {
     fn drop(&mut self) {
-        if self.is_visible {
-            drop(write!(io::stderr(), "\r\x1b[K"));
-        }
+        erase_line(self.is_visible);
+    }
+}
+
+fn erase_line(is_visible: bool) {
+    if is_visible {
+        drop(write!(io::stderr(), "\r\x1b[K"));
     }
 }

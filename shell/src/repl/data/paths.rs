@@ -9,9 +9,9 @@
 use crate::repl::lex::{Token, TokenKind, tokenize};
 
 /// First words of the statements that can hold a query.
-const QUERY_VERBS: [&str; 15] = [
+const QUERY_VERBS: [&str; 14] = [
     "select", "with", "values", "table", "(", "insert", "update", "delete", "merge", "explain", "copy", "declare",
-    "prepare", "create", "alter",
+    "prepare", "create",
 ];
 /// Reserved words that end a list of tables.
 const CLAUSE_WORDS: [&str; 14] = [
@@ -46,7 +46,9 @@ pub(super) struct TablePath {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Clause {
     Other,
-    /// After SELECT or UPDATE.
+    /// After UPDATE, which may also be the name of a column.
+    BeforeSet,
+    /// After SELECT, or UPDATE and SET.
     BeforeFrom,
     /// After DELETE or MERGE, whose own table is written, and so is no file.
     BeforeUsing,
@@ -87,13 +89,13 @@ pub(super) fn find_table_paths(sql: &str) -> Vec<TablePath> {
             TokenKind::Symbol if is(at, &[")", "]"]) => clause = outer.pop().unwrap_or(Clause::Other),
             TokenKind::Symbol => expects_table = clause == Clause::Tables && is(at, &[","]),
             // After a point or AS, even a reserved word is a name.
-            TokenKind::Word if before(&["."]) || (before(&["as"]) && !is(at, &["select", "table"])) => {}
+            TokenKind::Word if before(&["."]) || (before(&["as"]) && clause != Clause::Other) => {}
+            TokenKind::Semicolon => clause = Clause::Other,
             TokenKind::Word => match (token.text(sql).to_ascii_lowercase().as_str(), clause) {
                 ("select", _) => clause = Clause::BeforeFrom,
-                ("update", _) if clause != Clause::BeforeFrom && clause != Clause::Tables => {
-                    clause = Clause::BeforeFrom
-                }
-                ("delete" | "merge", Clause::Other) => clause = Clause::BeforeUsing,
+                ("update", Clause::Other) if !before(&["on"]) => clause = Clause::BeforeSet,
+                ("set", Clause::BeforeSet) => clause = Clause::BeforeFrom,
+                ("delete" | "merge", Clause::Other) if is(at + 1, &["from", "into"]) => clause = Clause::BeforeUsing,
                 ("from", Clause::BeforeFrom) if !(before(&["distinct"]) && is(at.wrapping_sub(2), &["is", "not"])) => {
                     (clause, expects_table) = (Clause::Tables, true);
                 }
@@ -101,25 +103,30 @@ pub(super) fn find_table_paths(sql: &str) -> Vec<TablePath> {
                     (clause, expects_table) = (Clause::Tables, true)
                 }
                 ("table", _) => {
-                    expects_table = at == 0 || before(&["(", "as", "union", "intersect", "except", "all", "explain"])
+                    expects_table =
+                        at == 0 || before(&["(", "as", "union", "intersect", "except", "all", "explain", "analyze"])
                 }
                 ("values" | "with", _) if is_table => clause = Clause::Other,
-                ("then", Clause::Tables) if is(at + 1, &["update", "insert"]) => clause = Clause::Other,
+
                 (_, Clause::Tables) if is(at, &CLAUSE_WORDS) => clause = Clause::Other,
                 _ => {}
             },
             _ => {}
         }
     }
-    // A query of WITH may be named by a string too.
-    let names_query = |at: usize, path: &str| {
-        is(at.wrapping_sub(1), &["with", "recursive", ","])
-            && is(at + 1, &["as", "("])
-            && (is(at + 1, &["("]) || is(at + 2, &["(", "not", "materialized"]))
-            && tokens[at].text(sql).trim_matches(['"', '\'']).eq_ignore_ascii_case(path)
-    };
-    found.retain(|table| !table.path.is_empty() && !(0..tokens.len()).any(|at| names_query(at, &table.path)));
+    found.retain(|table| !table.path.is_empty() && !names_query(sql, &tokens, &table.path));
     found
+}
+
+/// Whether WITH gives a query this name, which a string may refer to.
+fn names_query(sql: &str, tokens: &[Token], name: &str) -> bool {
+    tokens.windows(4).any(|it| {
+        let has_body =
+            it[2].is(sql, &["("]) || (it[2].is(sql, &["as"]) && it[3].is(sql, &["(", "not", "materialized"]));
+        has_body
+            && it[0].is(sql, &["with", "recursive", ","])
+            && it[1].text(sql).trim_matches(['"', '\'']).eq_ignore_ascii_case(name)
+    })
 }
 
 /// A quick test that spares the INSERTs of a dump a pass of the lexer.
@@ -136,7 +143,7 @@ fn may_have_path(sql: &str) -> bool {
 pub(super) fn stores_query(sql: &str) -> bool {
     let mut words = tokenize(sql).filter(|token| token.token == TokenKind::Word);
     let is_table = |word: Token| word.is(sql, &["table"]);
-    words.next().is_some_and(|verb| verb.is(sql, &["create", "alter"]))
+    words.next().is_some_and(|verb| verb.is(sql, &["create"]))
         && !words
             .find(|word| !word.is(sql, &["global", "local", "temp", "temporary", "unlogged"]))
             .is_some_and(is_table)

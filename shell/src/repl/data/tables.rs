@@ -135,8 +135,7 @@ impl Shell {
 
     /// The content of a pipe that a statement has read.
     pub(super) fn spooled_file(&self, path: &Path) -> Option<DataFile> {
-        let is_same = |known: &Path| known == path || (is_standard_input(known) && is_standard_input(path));
-        self.files.spooled.iter().find(|(known, _)| is_same(known)).map(|(_, file)| file.clone())
+        self.files.spooled.iter().find(|(known, _)| *known == pipe_key(path)).map(|(_, file)| file.clone())
     }
 
     /// Opens a file, and keeps the content of a pipe for later statements.
@@ -144,12 +143,20 @@ impl Shell {
         if let Some(file) = self.spooled_file(path) {
             return Ok(file);
         }
+        if is_standard_input(path) && self.options.interactive {
+            return Err(SqlError::usage_error("standard input is the terminal"));
+        }
         let file = self.open_data_file(path)?;
         if file.version.is_none() {
-            self.files.spooled.push((path.to_owned(), file.clone()));
+            self.files.spooled.push((pipe_key(path), file.clone()));
         }
         Ok(file)
     }
+}
+
+/// One name for a pipe, which holds after `\cd` too.
+fn pipe_key(path: &Path) -> PathBuf {
+    if is_standard_input(path) { "-".into() } else { std::path::absolute(path).unwrap_or_else(|_| path.to_owned()) }
 }
 
 fn with_path_hint(error: SqlError, written: &str) -> SqlError {

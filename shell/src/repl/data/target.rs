@@ -8,6 +8,8 @@ use crate::exit::{ExitStatus, Failure};
 use crate::repl::shell::Shell;
 use crate::repl::source::LineSource;
 use quorate::sql::types::Encoding;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
@@ -16,7 +18,7 @@ const DATA_EXTENSIONS: [&str; 6] = ["csv", "tsv", "tab", "json", "jsonl", "ndjso
 /// Beginnings of SQL scripts, in lower case.
 const SCRIPT_STARTS: [&str; 15] = [
     "--", "/*", "\\", "select ", "create ", "insert ", "update ", "delete ", "drop ", "alter ", "with ", "set ",
-    "copy ", "begin", "pragma ",
+    "copy ", "begin ", "pragma ",
 ];
 /// The node may add a file while its directory is being removed.
 const MAX_REMOVAL_ATTEMPTS: usize = 5;
@@ -35,7 +37,7 @@ impl DataTarget {
         let is_data = match path.metadata() {
             Ok(found) if found.is_dir() => false,
             _ if is_standard_input(path) => true,
-            Ok(found) if found.is_file() => extension != "sql" && is_data_text(path, has_data_name),
+            Ok(found) if found.is_file() => has_data_name || (extension != "sql" && is_data_text(path)),
             Ok(_) => true,
             // A mistyped file must not become a new database.
             Err(error) if has_data_name => {
@@ -46,10 +48,8 @@ impl DataTarget {
         if !is_data {
             return Ok(None);
         }
-        let directory = tempfile::Builder::new()
-            .prefix("quorate-")
-            .permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700))
-            .tempdir();
+        let directory =
+            tempfile::Builder::new().prefix("quorate-").permissions(Permissions::from_mode(0o700)).tempdir();
         let directory = directory.map_err(|error| {
             Failure::new(ExitStatus::Directory, format!("cannot make a temporary directory: {error}"))
                 .with_hint("TMPDIR says where.")
@@ -71,20 +71,17 @@ impl DataTarget {
     }
 }
 
-/// Whether a file is text, and is named like data or does not begin like a script.
-fn is_data_text(path: &Path, has_data_name: bool) -> bool {
-    let Ok(line) = LineSource::open(path).and_then(|mut source| {
-        let mut start = Vec::new();
-        (0..2).try_for_each(|_| source.read_more(Encoding::Utf8, &mut start)).map(|()| start)
-    }) else {
-        // The load names the cause, unless the file is of a known binary kind.
-        return has_data_name
-            && crate::repl::detect_binary_file(path).is_none_or(|_| path.extension().is_some_and(|it| it == "gz"));
-    };
-    let start = String::from_utf8_lossy(&line).to_lowercase().replace(['\r', '\n'], " ");
-    let start = start.trim_start_matches(['\u{feff}', ' ', '\t']);
-    let is_script = start.is_empty() || SCRIPT_STARTS.iter().any(|word| start.starts_with(word));
-    has_data_name || !(is_script || line.contains(&0))
+/// Whether a file is text, and does not begin like a script.
+fn is_data_text(path: &Path) -> bool {
+    // The first read gives only the bytes that show the encoding.
+    let mut start = Vec::new();
+    let read = |mut source: LineSource| (0..2).try_for_each(|_| source.read_more(Encoding::Utf8, &mut start));
+    if LineSource::open(path).and_then(read).is_err() {
+        return false;
+    }
+    let text = String::from_utf8_lossy(&start).to_lowercase().replace(['\r', '\n', ';'], " ");
+    let text = text.trim_start_matches(['\u{feff}', ' ', '\t']);
+    !(text.is_empty() || text.contains('\0') || SCRIPT_STARTS.iter().any(|word| text.starts_with(word)))
 }
 
 impl Shell {
@@ -117,10 +114,10 @@ impl Shell {
 
 /// Ends the process at a signal, which runs no destructor that would remove the temporary directory.
 pub(in crate::repl) fn exit_removing(scratch: Option<&Path>, code: i32) -> ! {
-    if let Some(Err(error)) = scratch.and_then(|scratch| {
-        (0..MAX_REMOVAL_ATTEMPTS).take_while(|_| scratch.exists()).map(|_| std::fs::remove_dir_all(scratch)).last()
-    }) {
-        tracing::debug!(%error, "the temporary directory is left");
+    if let Some(scratch) = scratch
+        && !(0..MAX_REMOVAL_ATTEMPTS).any(|_| std::fs::remove_dir_all(scratch).is_ok())
+    {
+        tracing::debug!("the temporary directory is left");
     }
     std::process::exit(code)
 }

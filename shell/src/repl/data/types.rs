@@ -30,15 +30,14 @@ pub(super) const BOOLEAN: Shape = 1 << 5;
 const LOCAL: Shape = 1 << 6;
 const UTC: Shape = 1 << 7;
 const TIME: Shape = 1 << 8;
-/// A date that ends with the year, and the orders in which it is valid.
+/// A date that ends with the year, by the orders in which it is valid. With `BOTH_FIRST`, they give the same date.
 const DAY_FIRST: Shape = 1 << 9;
 const MONTH_FIRST: Shape = 1 << 10;
 const EITHER_FIRST: Shape = 1 << 11;
+const BOTH_FIRST: Shape = 1 << 12;
 /// An object or an array of JSON, and one that `jsonb` would not keep.
-pub(super) const NESTED: Shape = 1 << 12;
-pub(super) const BEYOND_JSONB: Shape = 1 << 13;
-/// A date whose day equals its month, and which ends with the year.
-const BOTH_FIRST: Shape = 1 << 14;
+pub(super) const NESTED: Shape = 1 << 13;
+pub(super) const BEYOND_JSONB: Shape = 1 << 14;
 
 const NUMBER: Shape = INTEGER | POINT | COMMA | CLEAR_MARK;
 const YEAR_LAST: Shape = DAY_FIRST | MONTH_FIRST | EITHER_FIRST | BOTH_FIRST;
@@ -156,7 +155,8 @@ pub(super) struct ColumnProfile {
     pub(super) shape: Shape,
     /// The number of values that are not text, less the number of those that are.
     typed_lead: isize,
-    /// The first value that is text, and the first that can be read in two ways, each with its line.
+    /// The first value that is text, unless that is a code like `007`, and
+    /// the first that can be read in two ways, each with its line.
     text: Option<(usize, String)>,
     unclear: Option<(usize, String)>,
 }
@@ -174,7 +174,9 @@ impl ColumnProfile {
         self.shape |= shape;
         let example = || (line, String::from_utf8_lossy(value).chars().take(40).collect());
         if shape == TEXT {
-            self.text.get_or_insert_with(example);
+            // Leading zeros show that the column is meant as text.
+            let is_code = value.starts_with(b"0") && value.iter().all(u8::is_ascii_digit);
+            self.text = (!is_code).then(example);
         } else if shape & (POINT | COMMA | EITHER_FIRST) != 0 {
             self.unclear.get_or_insert_with(example);
         }
@@ -213,7 +215,12 @@ pub(super) fn choose_types(
     };
     conventions.decimal_comma |= conventions.delimiter != b',' && any(COMMA | CLEAR_MARK, NUMBER & !POINT);
     let has_decimal_point = any(POINT | CLEAR_MARK, NUMBER & !COMMA);
-    let doubts_points = conventions.decimal_comma || (conventions.delimiter == b';' && !has_decimal_point);
+    // Where `1.500` could be 1500, files have semicolons, or tabs and commas, or such numbers stand among integers.
+    let may_group = match conventions.delimiter {
+        0 | b',' => false,
+        delimiter => delimiter == b';' || any(COMMA, !0) || any(INTEGER | POINT, NUMBER),
+    };
+    let doubts_points = conventions.decimal_comma || (may_group && !has_decimal_point);
     match (any(DAY_FIRST, DATE & !MONTH_FIRST), any(MONTH_FIRST, DATE & !DAY_FIRST)) {
         (day, month) if day != month => conventions.is_day_first = conventions.is_day_first.or(Some(day)),
         _ => {}
