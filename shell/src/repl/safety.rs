@@ -4,7 +4,6 @@
 
 use super::footer::with_thousands_separators;
 use super::keyboard::InterruptListener;
-use super::lex::{Token, TokenKind};
 use super::shell::Shell;
 use super::{literal, qualify_with_pg_catalog};
 use crate::client::{PromptStatus, Row, fetch};
@@ -228,19 +227,6 @@ fn table_name(target: &ast::TableWithJoins) -> String {
         ast::TableFactor::Table { name, .. } => name.to_string(),
         other => other.to_string(),
     }
-}
-
-/// A name with its qualification, as written.
-pub(super) fn name(words: &[Token], at: usize, sql: &str) -> Option<String> {
-    let is_name = |at: usize| words.get(at).is_some_and(|piece| piece.token != TokenKind::Symbol);
-    if !is_name(at) {
-        return None;
-    }
-    let mut last = at;
-    while words.get(last + 1).is_some_and(|piece| piece.text(sql) == ".") && is_name(last + 2) {
-        last += 2;
-    }
-    Some(words[at..=last].iter().map(|piece| piece.text(sql)).collect())
 }
 
 #[cfg(test)]
