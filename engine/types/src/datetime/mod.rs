@@ -20,6 +20,7 @@ mod format;
 mod interval;
 mod interval_fields;
 mod interval_text;
+mod iso;
 mod parse;
 mod scan;
 mod trunc;

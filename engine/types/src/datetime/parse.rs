@@ -17,7 +17,7 @@ use super::scan::{DateField, FieldKind, scan};
 use super::zone::Zone;
 use super::{
     Civil, DAY, EPOCH_JULIAN, HOUR, SECOND, check_date, check_timestamp, civil_from_days, days_from_civil,
-    days_in_month, split_timestamp,
+    days_in_month, iso, split_timestamp,
 };
 use crate::error::{Error, Result, SqlState};
 use crate::{DateOrder, TypeContext};
@@ -92,6 +92,9 @@ struct ParsedDateTime<'a> {
 
 /// Reads a date: days since 2000-01-01.
 pub fn parse_date(text: &str, ctx: &TypeContext) -> Result<i32> {
+    if let Some(days) = iso::date(text.as_bytes()) {
+        return Ok(days);
+    }
     let parsed = ParsedDateTime::read(text, false, ctx).map_err(|fault| fault.into_sql_error(text, "date"))?;
     match parsed.special {
         Some(SpecialDateValue::Infinity) => return Ok(i32::MAX),
@@ -109,6 +112,9 @@ pub fn parse_time(text: &str, ctx: &TypeContext) -> Result<i64> {
 
 /// Reads a timestamp without time zone; a zone in the text is ignored, as in PostgreSQL.
 pub fn parse_timestamp(text: &str, ctx: &TypeContext) -> Result<i64> {
+    if let Some(micros) = iso::timestamp(text.as_bytes()) {
+        return Ok(micros);
+    }
     let parsed = ParsedDateTime::read(text, false, ctx).map_err(|fault| fault.into_sql_error(text, "timestamp"))?;
     match parsed.special {
         Some(SpecialDateValue::Infinity) => return Ok(i64::MAX),
