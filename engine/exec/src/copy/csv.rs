@@ -1,49 +1,46 @@
 //! COPY's CSV layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{CopyFields, Layout, bad_format_error, decode_field_text, push_field};
+use super::fields::FieldsBuilder;
+use super::{CopyFields, Layout, bad_format_error};
+use memchr::memchr2;
 use quorate_types::error::Error;
 
 /// Cuts a line (whose quoted newlines are inside) into fields.
 pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
-    let mut fields = Vec::new();
-    let mut field = Vec::new();
+    let mut fields = FieldsBuilder::new(line, layout.encoding);
     let mut was_quoted = false;
-    let mut quoted = false;
-    let mut at = 0;
-    while let Some(&byte) = line.get(at) {
-        at += 1;
-        if quoted {
-            let next = line.get(at).copied();
-            if byte == layout.escape && next.is_some_and(|next| next == layout.quote || next == layout.escape) {
-                field.extend(next);
-                at += 1;
-            } else if byte == layout.quote {
-                quoted = false;
-            } else {
-                field.push(byte);
-            }
-        } else if byte == layout.quote {
-            quoted = true;
+    let mut rest = line;
+    loop {
+        let (plain, tail) = rest.split_at(memchr2(layout.quote, layout.delimiter, rest).unwrap_or(rest.len()));
+        fields.bytes.extend_from_slice(plain);
+        if tail.first() == Some(&layout.quote) {
             was_quoted = true;
-        } else if byte == layout.delimiter {
-            push_field(&mut fields, finish(std::mem::take(&mut field), std::mem::take(&mut was_quoted), layout)?)?;
-        } else {
-            field.push(byte);
+            rest = unquote(&tail[1..], layout, &mut fields.bytes)?;
+            continue;
         }
+        fields.end_field(!std::mem::take(&mut was_quoted) && fields.current_field() == layout.null.as_bytes())?;
+        let [_delimiter, next @ ..] = tail else { return fields.finish() };
+        rest = next;
     }
-    if quoted {
-        return Err(bad_format_error("unterminated CSV quoted field"));
-    }
-    fields.push(finish(field, was_quoted, layout)?);
-    Ok(fields)
 }
 
-fn finish(field: Vec<u8>, was_quoted: bool, layout: &Layout) -> Result<Option<String>, Error> {
-    if !was_quoted && field == layout.null.as_bytes() {
-        return Ok(None);
+/// Appends the text up to the closing quote, and returns what follows that.
+fn unquote<'a>(mut rest: &'a [u8], layout: &Layout, out: &mut Vec<u8>) -> Result<&'a [u8], Error> {
+    while let Some(at) = memchr2(layout.quote, layout.escape, rest) {
+        out.extend_from_slice(&rest[..at]);
+        let byte = rest[at];
+        rest = &rest[at + 1..];
+        match rest {
+            [next, tail @ ..] if byte == layout.escape && [layout.quote, layout.escape].contains(next) => {
+                out.push(*next);
+                rest = tail;
+            }
+            _ if byte == layout.quote => return Ok(rest),
+            _ => out.push(byte),
+        }
     }
-    decode_field_text(field, layout).map(Some)
+    Err(bad_format_error("unterminated CSV quoted field"))
 }
 
 /// Writes a field, quoted where it must be or `force` says so.

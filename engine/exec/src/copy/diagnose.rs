@@ -40,7 +40,7 @@ pub fn add_likely_cause(error: Error, line: &[u8], layout: &Layout, columns: usi
     }
     let fits = |delimiter: u8| {
         let other = Layout { delimiter, encoding: layout.encoding, ..Layout::csv() };
-        delimiter != layout.delimiter && csv::split(line, &other).is_ok_and(|fields| fields.len() == columns)
+        delimiter != layout.delimiter && csv::split(line, &other).is_ok_and(|fields| fields.count() == columns)
     };
     let options = [(b',', "','"), (b';', "';'"), (b'\t', "E'\\t'"), (b'|', "'|'")];
     match options.into_iter().find(|(delimiter, _)| columns > 1 && fits(*delimiter)) {

@@ -41,7 +41,7 @@ impl LineScanner {
         layout: &Layout,
         is_all: bool,
     ) -> Result<Option<(usize, usize)>, Error> {
-        while let Some(&byte) = data.get(*at) {
+        while let Some(byte) = self.skip_plain_bytes(data, at, layout) {
             if byte == b'\r' && !self.is_quoted_or_escaped() && *at + 1 == data.len() && !is_all {
                 // Only the next chunk shows whether a newline follows.
                 return Ok(None);
@@ -78,6 +78,17 @@ impl LineScanner {
             return Ok(Some((here, *at)));
         }
         Ok(None)
+    }
+
+    /// Moves `at` to the next byte that may change the state, and returns that byte.
+    fn skip_plain_bytes(&self, data: &[u8], at: &mut usize, layout: &Layout) -> Option<u8> {
+        // An escape other than the quote is rare, and would be a fourth byte to search for.
+        let has_own_escape = layout.csv && self.in_quotes && layout.escape != layout.quote;
+        if !self.after_backslash && !has_own_escape {
+            let special = if layout.csv { layout.quote } else { b'\\' };
+            *at = memchr::memchr3(b'\n', b'\r', special, data.get(*at..)?).map_or(data.len(), |found| *at + found);
+        }
+        data.get(*at).copied()
     }
 
     fn is_quoted_or_escaped(&self) -> bool {

@@ -10,11 +10,12 @@
 pub mod binary;
 mod csv;
 mod diagnose;
+mod fields;
 mod lines;
 mod text;
 
 use crate::notice::Notice;
-pub use csv::split as split_csv;
+pub use fields::CopyFields;
 use lines::LineScanner;
 pub use quorate_planner::parser::CopyFormat as Layout;
 use quorate_types::Encoding;
@@ -29,9 +30,6 @@ const MAX_LINE_FIELDS: usize = 1 << 16;
 const MAX_RETAINED_BUFFER_BYTES: usize = 256 << 10;
 /// Characters of the data that a message shows.
 const MAX_ERROR_EXCERPT_CHARS: usize = 100;
-
-/// One line's fields; `None` is NULL.
-pub type CopyFields = Vec<Option<String>>;
 
 /// A line that was read.
 #[derive(Clone, Debug, PartialEq)]
@@ -163,7 +161,7 @@ impl CopyDecoder {
         let fields = if self.layout.csv { csv::split(line, &self.layout) } else { text::split(line, &self.layout) };
         let fields = fields.and_then(|fields| match is_header {
             true => self.check_header(fields).map(|()| None),
-            false if self.names.is_empty() && line.is_empty() => Ok(Some(Vec::new())),
+            false if self.names.is_empty() && line.is_empty() => Ok(Some(CopyFields::default())),
             false => self.finalize_fields(fields).map(Some),
         });
         match fields {
@@ -181,18 +179,16 @@ impl CopyDecoder {
 
     /// Checks that there is one field per column, and applies the NULL options.
     fn finalize_fields(&self, mut fields: CopyFields) -> Result<CopyFields, Error> {
-        if let Some(missing) = self.names.get(fields.len()) {
+        if let Some(missing) = self.names.get(fields.count()) {
             let message = format!("missing data for column \"{missing}\"");
             return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
         }
-        if fields.len() > self.names.len() {
+        if fields.count() > self.names.len() {
             return Err(extra_data_error());
         }
-        for (at, field) in fields.iter_mut().enumerate() {
-            if field.is_none() && self.never_null[at] {
-                *field = Some(self.layout.null.clone());
-            } else if self.always_null[at] && field.as_ref() == Some(&self.layout.null) {
-                *field = None;
+        if !self.layout.force_not_null.is_empty() || !self.layout.force_null.is_empty() {
+            for at in 0..fields.count() {
+                fields.apply_null_options(at, &self.layout.null, (self.never_null[at], self.always_null[at]));
             }
         }
         Ok(fields)
@@ -200,8 +196,8 @@ impl CopyDecoder {
 
     fn check_header(&self, fields: CopyFields) -> Result<(), Error> {
         let wrong = |message: String| Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
-        if fields.len() != self.names.len() {
-            let (got, expected) = (fields.len(), self.names.len());
+        if fields.count() != self.names.len() {
+            let (got, expected) = (fields.count(), self.names.len());
             return wrong(format!("wrong number of fields in header line: got {got}, expected {expected}"));
         }
         for (at, (field, name)) in fields.iter().zip(&self.names).enumerate() {
@@ -232,7 +228,7 @@ impl CopyDecoder {
     /// Adds the line number to an error, and the line's content if that explains it.
     pub fn add_line_context(&self, error: Error, number: u64, fields: Option<&CopyFields>) -> Error {
         let mut text = Vec::new();
-        let is_shown = fields.is_some_and(|fields| encode_line(&self.layout, fields, &[], &mut text).is_ok());
+        let is_shown = fields.is_some_and(|fields| encode_line(&self.layout, &fields.to_vec(), &[], &mut text).is_ok());
         let text = text.strip_suffix(b"\n").unwrap_or(&text);
         self.add_error_context(error, number, is_shown.then_some(text))
     }
@@ -295,24 +291,10 @@ fn extra_data_error() -> Error {
     bad_format_error("extra data after last expected column")
 }
 
-/// Appends a field that another follows.
-fn push_field(fields: &mut CopyFields, field: Option<String>) -> Result<(), Error> {
-    if fields.len() >= MAX_LINE_FIELDS {
-        return Err(extra_data_error());
-    }
-    fields.push(field);
-    Ok(())
-}
-
 /// Removes the bytes of finished lines from a buffer, and frees the room that a long one has taken.
 fn discard_prefix(buffer: &mut Vec<u8>, length: usize) {
     if length > 0 {
         buffer.drain(..length);
         buffer.shrink_to(MAX_RETAINED_BUFFER_BYTES);
     }
-}
-
-/// The text of a field's bytes.
-fn decode_field_text(bytes: Vec<u8>, layout: &Layout) -> Result<String, Error> {
-    layout.encoding.text(bytes)
 }

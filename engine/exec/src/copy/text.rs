@@ -1,47 +1,51 @@
 //! COPY's text layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{CopyFields, Layout, decode_field_text, push_field};
+use super::fields::FieldsBuilder;
+use super::{CopyFields, Layout};
+use memchr::memchr2;
 use quorate_types::error::Error;
 
 /// Cuts a line into fields.
 pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
-    let mut fields = Vec::new();
-    let mut start = 0;
-    let mut at = 0;
-    while at < line.len() {
-        match line[at] {
-            b'\\' => at += 2,
-            byte if byte == layout.delimiter => {
-                push_field(&mut fields, parse_field(&line[start..at], layout)?)?;
-                at += 1;
-                start = at;
-            }
-            _ => at += 1,
+    let mut fields = FieldsBuilder::new(line, layout.encoding);
+    let mut rest = line;
+    loop {
+        let (length, has_escapes) = measure_field(rest, layout.delimiter);
+        let (raw, tail) = rest.split_at(length);
+        let is_null = raw == layout.null.as_bytes();
+        if has_escapes && !is_null {
+            unescape_all(raw, &mut fields.bytes);
+        } else {
+            fields.bytes.extend_from_slice(raw);
         }
+        fields.end_field(is_null)?;
+        let [_delimiter, next @ ..] = tail else { return fields.finish() };
+        rest = next;
     }
-    fields.push(parse_field(&line[start..], layout)?);
-    Ok(fields)
 }
 
-fn parse_field(raw: &[u8], layout: &Layout) -> Result<Option<String>, Error> {
-    if raw == layout.null.as_bytes() {
-        return Ok(None);
+/// The length of the first field, and whether it has a backslash.
+fn measure_field(line: &[u8], delimiter: u8) -> (usize, bool) {
+    let mut at = 0;
+    while let Some(found) = line.get(at..).and_then(|rest| memchr2(b'\\', delimiter, rest)) {
+        if line[at + found] != b'\\' {
+            return (at + found, at > 0);
+        }
+        at += found + 2;
     }
-    if !raw.contains(&b'\\') {
-        return decode_field_text(raw.to_vec(), layout).map(Some);
-    }
-    let mut out = Vec::with_capacity(raw.len());
-    let mut rest = raw;
+    (line.len(), at > 0)
+}
+
+fn unescape_all(mut rest: &[u8], out: &mut Vec<u8>) {
     while let [first, tail @ ..] = rest {
         rest = tail;
         if *first != b'\\' {
             out.push(*first);
         } else {
-            rest = unescape(rest, &mut out);
+            rest = unescape(rest, out);
         }
     }
-    decode_field_text(out, layout).map(Some)
 }
 
 /// Decodes the escape after a backslash, and returns the remaining input.

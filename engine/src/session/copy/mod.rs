@@ -19,7 +19,7 @@ use quorate_exec::monitor::{ProgressCommand, ProgressTracker};
 use quorate_exec::{Inserter, PlanRun, ProgramOp};
 use quorate_net::runtime::Instant;
 use quorate_planner::parser::Script;
-use quorate_planner::plan::{CopyFrom, PlanBody};
+use quorate_planner::plan::{CopyFrom, Expr, PlanBody};
 use quorate_txn::{Transaction, WriteMark};
 use quorate_types::Encoding;
 use quorate_types::budget::ValueBudget;
@@ -54,10 +54,9 @@ enum CopyInputRow {
 impl CopyInputRow {
     /// The memory that it takes, roughly.
     fn size(&self) -> usize {
-        let field_size = |field: &Option<String>| size_of_val(field) + field.as_ref().map_or(0, String::len);
         size_of::<CopyInputRow>()
             + match self {
-                CopyInputRow::Line(line) => line.fields.iter().map(field_size).sum::<usize>(),
+                CopyInputRow::Line(line) => line.fields.heap_size(),
                 CopyInputRow::Row(_, row) => row.iter().map(Value::size).sum(),
             }
     }
@@ -101,6 +100,17 @@ fn copy_from_plan(run: &PlanRun) -> Option<&CopyFrom> {
         PlanBody::CopyFrom(copy) => Some(copy),
         _ => None,
     }
+}
+
+/// If a row is the fields of its line as they are, followed by values that do not depend on them: the expressions of those.
+/// The fields are then moved into the row, where an evaluation would copy them.
+fn exprs_after_fields(source: &ProgramOp, fields: usize) -> Option<&[Expr]> {
+    let ProgramOp::Values(rows) = source else { return None };
+    let [row] = &rows[..] else { return None };
+    let (first, rest) = row.split_at_checked(fields)?;
+    let is_field = |(place, expr): (usize, &Expr)| matches!(expr, Expr::Parameter { index, .. } if *index == place);
+    let reads_field = |expr: &Expr| expr.any(&mut |part| matches!(part, Expr::Parameter { .. }));
+    (first.iter().enumerate().all(is_field) && !rest.iter().any(reads_field)).then_some(rest)
 }
 
 impl CopyIn {
@@ -169,7 +179,7 @@ impl CopyIn {
         budget: &mut ValueBudget,
     ) -> Result<Vec<Value>, Error> {
         let types = &self.run.env().types;
-        let mut values = Vec::with_capacity(line.fields.len());
+        let mut values = Vec::with_capacity(copy.insert.table.columns.len());
         for (at, (field, ty)) in line.fields.iter().zip(&copy.fields).enumerate() {
             values.push(match field {
                 Some(text) => Value::parse(text, ty, types)
@@ -305,20 +315,30 @@ impl Session {
         let mut lines = Vec::with_capacity(count);
         let mut origins = Vec::with_capacity(count);
         let mut value_bytes = 0;
+        let after_fields = exprs_after_fields(&source.step, plan.fields.len());
         while let Some(input) = copy.pop_pending() {
             let mut budget = ValueBudget::default();
-            let (values, line) = match input {
+            let (mut values, line) = match input {
                 CopyInputRow::Line(line) => {
                     (copy.parse_line_values(plan, &line, &mut budget)?, (line.number, Some(line.fields)))
                 }
                 CopyInputRow::Row(number, row) => (row, (number, None)),
             };
-            copy.run.set_params(values);
-            let mut context = copy.run.context(txn, &self.gateway.client);
-            match &source.step {
-                // Without WHERE a line is one row of expressions, which needs no operator.
-                ProgramOp::Values(values) if values.len() == 1 => rows.push(context.evaluate(&values[0], &[]).await?),
-                _ => rows.extend(context.collect(&source).await?),
+            if let Some(exprs) = after_fields {
+                if !exprs.is_empty() {
+                    values.extend(copy.run.context(txn, &self.gateway.client).evaluate(exprs, &[]).await?);
+                }
+                rows.push(values);
+            } else {
+                copy.run.set_params(values);
+                let mut context = copy.run.context(txn, &self.gateway.client);
+                match &source.step {
+                    // Without WHERE a line is one row of expressions, which needs no operator.
+                    ProgramOp::Values(values) if values.len() == 1 => {
+                        rows.push(context.evaluate(&values[0], &[]).await?)
+                    }
+                    _ => rows.extend(context.collect(&source).await?),
+                }
             }
             origins.resize(rows.len(), lines.len());
             lines.push(line);

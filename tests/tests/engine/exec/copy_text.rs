@@ -1,17 +1,17 @@
 //! The formats text and CSV of COPY.
 
 use proptest::prelude::*;
-use quorate_exec::copy::{CopyDecoder, CopyFields, CopyLine, Layout, encode_line};
+use quorate_exec::copy::{CopyDecoder, Layout, encode_line};
 use quorate_types::error::Error;
 
-fn decode(layout: Layout, pieces: &[&str]) -> Vec<CopyFields> {
+fn decode(layout: Layout, pieces: &[&str]) -> Vec<Vec<Option<String>>> {
     let mut lines = Vec::new();
     let mut decoder = of_columns(layout, pieces.concat().lines().next().map_or(1, fields_in));
     for piece in pieces {
         decoder.feed(piece.as_bytes(), &mut lines).unwrap();
     }
     decoder.finish(&mut lines).unwrap();
-    lines.into_iter().map(|line| line.fields).collect()
+    lines.into_iter().map(|line| line.fields.to_vec()).collect()
 }
 
 fn fields_in(line: &str) -> usize {
@@ -76,7 +76,7 @@ fn what_is_written_is_read_back() {
         encode_line(&layout, &fields, &[], &mut out).unwrap();
         let mut lines = Vec::new();
         of_columns(layout.clone(), 5).feed(&out, &mut lines).unwrap();
-        assert_eq!(lines, [CopyLine { number: 1, fields }]);
+        assert_eq!(Vec::from_iter(lines.iter().map(|line| (line.number, line.fields.to_vec()))), [(1, fields)]);
     }
 }
 
@@ -85,6 +85,8 @@ fn bad_bytes_are_refused() {
     let mut decoder = of_columns(Layout::text(), 1);
     let error = decoder.feed(b"\xff\n", &mut Vec::new()).unwrap_err();
     assert_eq!(error.message(), "invalid byte sequence for encoding \"UTF8\": 0xff");
+    // Two halves of a character, in two fields.
+    assert!(of_columns(Layout::csv(), 2).feed(b"\xc3,\xa9\n", &mut Vec::new()).is_err());
     let mut decoder = of_columns(Layout::csv(), 1);
     decoder.feed(b"\"a\n", &mut Vec::new()).unwrap();
     assert_eq!(decoder.finish(&mut Vec::new()).unwrap_err().message(), "unterminated CSV quoted field");
@@ -97,7 +99,11 @@ fn lines_end_in_one_way() {
         let mut decoder = of_columns(if csv { Layout::csv() } else { Layout::text() }, 1);
         let fed = data.as_bytes().iter().try_for_each(|byte| decoder.feed(&[*byte], &mut lines));
         match fed.and_then(|()| decoder.finish(&mut lines)) {
-            Ok(()) => lines.iter().map(|line| line.fields[0].clone().unwrap_or_default()).collect::<Vec<_>>().join("|"),
+            Ok(()) => lines
+                .iter()
+                .map(|line| line.fields.to_vec().remove(0).unwrap_or_default())
+                .collect::<Vec<_>>()
+                .join("|"),
             Err(error) => format!("{}; {}", error.message(), error.context().unwrap_or_default()),
         }
     };
