@@ -22,7 +22,6 @@ use crate::transaction::writes::overlay::WriteRef;
 use crate::transaction::writes::recording::MAX_RECORD_PIECE_BYTES;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::range::MAX_COMMAND_BYTES;
-use quorate_storage::sorted::KeyBounds;
 use quorate_storage::{Feature, Span, invariant};
 use std::sync::Arc;
 
@@ -155,11 +154,12 @@ impl Transaction {
     /// The reads that no write of `parts` checks. The read set must be settled.
     fn reads_not_covered_by_writes(&self, parts: &[RangePart]) -> Vec<ReadSpan> {
         if parts.iter().any(|part| part.is_large) {
-            // One reservation is cheaper to search than all runs of the writes.
-            let mut reserved = parts.iter().flat_map(|part| &part.reserved).peekable();
+            // One pass over the reserved keys is cheaper than a search in all runs of the writes.
+            let listed = parts.iter().flat_map(|part| &part.reserved).filter(|keys| !keys.is_span());
+            let mut reserved = listed.flat_map(Reservation::keys).peekable();
             return self.reads.read_set().spans(|key| {
-                while reserved.next_if(|keys| keys.last_key() < key).is_some() {}
-                let is_reserved = reserved.peek().is_some_and(|keys| !keys.is_span() && keys.contains(key));
+                while reserved.next_if(|reserved| *reserved < key).is_some() {}
+                let is_reserved = reserved.peek() == Some(&key);
                 // If the disk cannot be read, the read stays in the set, which is safe.
                 is_reserved || self.writes.overlay().has(key)
             });
