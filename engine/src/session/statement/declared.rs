@@ -27,6 +27,15 @@ pub(crate) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a DeclaredType
     declared.as_ref().and_then(|types| types.get(index)).map_or_else(|| column.ty.as_type(), Cow::Borrowed)
 }
 
+impl Prepared {
+    /// The OID and modifier of each column's type, as a RowDescription has them.
+    #[doc(hidden)]
+    pub fn column_type_ids(&self) -> Vec<(u32, i32)> {
+        let columns = self.columns.as_deref().unwrap_or_default().iter().enumerate();
+        columns.map(|(at, column)| column_type(column, &self.declared, at)).map(|ty| (ty.oid(), ty.typmod())).collect()
+    }
+}
+
 /// Whether the values of two types are written alike.
 fn have_same_wire_form(left: &Type, right: &Type) -> bool {
     match (left.base(), right.base()) {
