@@ -17,12 +17,12 @@ mod value;
 
 pub(super) use record::{CsvField, CsvRecord};
 pub(super) use value::{
-    CsvColumnKind, CsvSourceProgram, CsvValueFormat, DATE_ORDER_HINT, THOUSANDS_SEPARATOR_HINT, ValueReader,
-    may_be_thousands_separator,
+    CsvColumnKind, CsvSourceProgram, CsvValueFormat, THOUSANDS_SEPARATOR_HINT, ValueReader, may_be_thousands_separator,
 };
 
 use crate::client::SqlError;
 use std::fmt::Display;
+use std::ops::Range;
 
 pub(super) const SKIP_TITLE_HINT: &str = "If a title stands above the header, pass over it with --skip LINES.";
 const CHOOSE_QUOTES_HINT: &str =
@@ -66,8 +66,8 @@ pub(super) struct CsvNormalizer {
     /// Lines of the file so far, and the one on which `record` begins.
     lines: usize,
     start: usize,
-    /// The lines that COPY does not get, ascending.
-    left_out: Vec<usize>,
+    /// A bit for each line, set if COPY does not get it. Some files have a blank line after every row.
+    left_out: Vec<u64>,
     /// The number of fields of the first row, with the empty ones after the last column.
     width: Option<usize>,
     /// The number of fields of the header, likewise; 0 without one.
@@ -91,7 +91,15 @@ impl CsvNormalizer {
 
     /// Maps a line number that COPY reports to the line in the file.
     pub(super) fn line_in_file(&self, line: usize) -> usize {
-        self.left_out.iter().fold(line + self.layout.skipped, |line, left_out| line + usize::from(*left_out <= line))
+        let left_out = (0..self.left_out.len() * 64).filter(|at| self.left_out[at / 64] >> (at % 64) & 1 == 1);
+        left_out.fold(line + self.layout.skipped, |line, left_out| line + usize::from(left_out <= line))
+    }
+
+    fn leave_out(&mut self, lines: Range<usize>) {
+        for line in lines {
+            self.left_out.resize(self.left_out.len().max(line / 64 + 1), 0);
+            self.left_out[line / 64] |= 1 << (line % 64);
+        }
     }
 
     /// Takes the next line with its ending, and appends the row that it completes to `out`. An empty line ends the
@@ -108,7 +116,7 @@ impl CsvNormalizer {
         // With one column, a blank line is a NULL.
         let is_blank = line.iter().all(|byte| byte.is_ascii_whitespace() && *byte != self.layout.delimiter);
         if begins && is_blank && self.layout.fields.len() > 1 {
-            self.left_out.push(number);
+            self.leave_out(number..number + 1);
             return Ok(());
         }
         self.record.read(line, number)?;
@@ -117,14 +125,14 @@ impl CsvNormalizer {
         }
         self.check_quotes()?;
         if std::mem::take(&mut self.layout.has_header) {
-            self.left_out.extend(self.start..=self.lines);
+            self.leave_out(self.start..self.lines + 1);
             self.header_width = self.record.fields().len();
             return Ok(());
         }
         if self.width.is_none() {
             // Within the quotes of its first row, COPY counts CR and not LF.
             let returns = self.record.fields().flat_map(|field| field.text).filter(|byte| **byte == b'\r').count();
-            self.left_out.extend(self.start + returns..self.lines);
+            self.leave_out(self.start + returns..self.lines);
         }
         self.check_width()?;
         if self.layout.fields.len() > 1 && self.record.fields().all(|field| field.text.is_empty()) {
@@ -135,7 +143,7 @@ impl CsvNormalizer {
 
     /// Many programs write tabs and know no quoting; in their files a field may begin with a quote.
     fn check_quotes(&mut self) -> Result<(), SqlError> {
-        if self.layout.quotes.is_some() || self.record.plain_text().is_some() {
+        if self.layout.quotes.is_some() || (self.record.as_csv().is_some() && self.layout.delimiter != b'\t') {
             return Ok(());
         }
         // COPY drops such quotes.
@@ -196,10 +204,9 @@ impl CsvNormalizer {
 
     /// The record as it is, if COPY reads each of its values rightly.
     fn verbatim_row(&self) -> Option<&[u8]> {
-        let row =
-            self.record.plain_text().filter(|row| *row != b"\\." && self.width == Some(self.layout.fields.len()))?;
+        let row = self.record.as_csv().filter(|row| *row != b"\\." && self.width == Some(self.layout.fields.len()))?;
         let mut fields = self.record.fields().zip(&self.layout.fields);
-        fields.all(|(field, kind)| kind.is_some_and(|kind| self.values.is_verbatim(field.text, kind))).then_some(row)
+        fields.all(|(field, kind)| kind.is_some_and(|kind| self.values.is_verbatim(field, kind))).then_some(row)
     }
 
     fn write(&mut self, out: &mut Vec<u8>) -> Result<(), SqlError> {

@@ -19,20 +19,30 @@ pub(in crate::repl) struct CsvField<'a> {
 pub(in crate::repl) struct CsvRecord {
     delimiter: u8,
     has_quotes: bool,
-    /// All fields, each followed by a comma.
+    /// The text of all fields.
     text: Vec<u8>,
-    /// The end of each complete field in `text`, and whether it had quotes.
-    ends: Vec<(usize, bool)>,
+    /// The start and end of each complete field in `text`, and whether it had quotes.
+    spans: Vec<(usize, usize, bool)>,
+    /// The start of the field that is being read.
+    start: usize,
     /// The line of a quote that is not closed yet.
     open: Option<usize>,
-    /// Whether no field has a quote or a comma, so that `text` is valid CSV.
-    is_plain: bool,
+    /// Whether `text` is the record as COPY reads it, with commas and quotes.
+    is_valid_csv: bool,
 }
 
 impl CsvRecord {
     /// Without `has_quotes`, a quote is a character like any other.
     pub(in crate::repl) fn new(delimiter: u8, has_quotes: bool) -> CsvRecord {
-        CsvRecord { delimiter, has_quotes, text: Vec::new(), ends: Vec::new(), open: None, is_plain: false }
+        CsvRecord {
+            delimiter,
+            has_quotes,
+            text: Vec::new(),
+            spans: Vec::new(),
+            start: 0,
+            open: None,
+            is_valid_csv: false,
+        }
     }
 
     /// Whether the last line has ended within quotes.
@@ -41,31 +51,25 @@ impl CsvRecord {
     }
 
     pub(in crate::repl) fn fields(&self) -> impl ExactSizeIterator<Item = CsvField<'_>> {
-        let mut start = 0;
-        self.ends.iter().map(move |&(end, is_quoted)| CsvField {
-            text: &self.text[std::mem::replace(&mut start, end + 1)..end],
-            is_quoted,
-        })
+        self.spans.iter().map(|&(start, end, is_quoted)| CsvField { text: &self.text[start..end], is_quoted })
     }
 
-    /// The fields with commas between them, if none needs quotes.
-    pub(super) fn plain_text(&self) -> Option<&[u8]> {
-        self.text.strip_suffix(b",").filter(|_| self.is_plain)
+    /// The record as CSV for COPY, if it needed no change but that of its delimiters.
+    pub(super) fn as_csv(&self) -> Option<&[u8]> {
+        self.is_valid_csv.then_some(&self.text)
     }
 
     /// Reads a line with its ending. It begins a new record unless quotes are open.
     pub(in crate::repl) fn read(&mut self, line: &[u8], number: usize) -> Result<(), SqlError> {
-        if !self.has_open_quote() {
-            self.text.clear();
-            self.ends.clear();
-        }
         let length = line.iter().rposition(|byte| !matches!(byte, b'\r' | b'\n')).map_or(0, |last| last + 1);
         let (mut rest, ending) = line.split_at(length);
-        let special = if self.delimiter == b',' { b'"' } else { b',' };
-        self.is_plain = !self.has_open_quote() && memchr::memchr2(b'"', special, rest).is_none();
-        if self.is_plain {
-            self.split_plain_line(rest);
-            return Ok(());
+        if !self.has_open_quote() {
+            self.clear();
+            if self.split_simple_line(rest) {
+                self.is_valid_csv = self.delimiter == b',' || memchr::memchr(b',', rest).is_none();
+                return Ok(());
+            }
+            self.clear();
         }
         while let Some(behind) = rest.get(self.read_field(rest, number)? + 1..) {
             rest = behind;
@@ -76,19 +80,40 @@ impl CsvRecord {
         if self.text.len() > MAX_RECORD_BYTES { self.expect_closed() } else { Ok(()) }
     }
 
-    /// Most lines have no quotes, and are copied in one piece.
-    fn split_plain_line(&mut self, line: &[u8]) {
+    fn clear(&mut self) {
+        self.text.clear();
+        self.spans.clear();
+        (self.start, self.is_valid_csv) = (0, false);
+    }
+
+    /// In most lines, quotes only enclose whole fields. Such a line is copied in one piece; false for any other.
+    fn split_simple_line(&mut self, line: &[u8]) -> bool {
         self.text.extend_from_slice(line);
-        for end in memchr::memchr_iter(self.delimiter, line) {
-            self.text[end] = b',';
-            self.ends.push((end, false));
+        let (delimiter, mut at) = (self.delimiter, 0);
+        loop {
+            let start = at;
+            if self.has_quotes && line.get(at) == Some(&b'"') {
+                let Some(length) = memchr::memchr(b'"', &line[at + 1..]) else { return false };
+                at += length + 2;
+                self.spans.push((start + 1, at - 1, true));
+            } else {
+                while line.get(at).is_some_and(|byte| *byte != delimiter && *byte != b'"') {
+                    at += 1;
+                }
+                self.spans.push((start, at, false));
+            }
+            match line.get(at) {
+                None => return true,
+                Some(&byte) if byte == delimiter && byte != b'"' => self.text[at] = b',',
+                Some(_) => return false,
+            }
+            at += 1;
         }
-        self.end_field(false);
     }
 
     fn end_field(&mut self, is_quoted: bool) {
-        self.ends.push((self.text.len(), is_quoted));
-        self.text.push(b',');
+        self.spans.push((self.start, self.text.len(), is_quoted));
+        self.start = self.text.len();
     }
 
     /// Fails if quotes are open.
@@ -144,7 +169,7 @@ impl CsvRecord {
     }
 
     fn quoting_error(&self, line: usize, cause: &str) -> SqlError {
-        super::malformed_csv_error(format!("line {line}: field {} {cause}", self.ends.len() + 1), QUOTES_OFF_HINT)
+        super::malformed_csv_error(format!("line {line}: field {} {cause}", self.spans.len() + 1), QUOTES_OFF_HINT)
     }
 }
 

@@ -12,7 +12,7 @@ use super::Warnings;
 use super::record::CsvField;
 use crate::client::SqlError;
 
-pub(in crate::repl) const DATE_ORDER_HINT: &str = "Say in which order dates are written: --dates dmy, or --dates mdy.";
+const DATE_ORDER_HINT: &str = "Say in which order dates are written: --dates dmy, or --dates mdy.";
 const NULL_MARKER_HINT: &str = "Say how a missing value is written: --null NA, or --null ''.";
 pub(in crate::repl) const THOUSANDS_SEPARATOR_HINT: &str =
     "Save the numbers with one kind of decimal mark, and without separators of thousands.";
@@ -78,20 +78,25 @@ impl ValueReader {
         ValueReader { spelling, ..ValueReader::default() }
     }
 
-    /// Whether [`ValueReader::read`] would neither change an unquoted field nor learn from it. False if in doubt.
+    /// Whether [`ValueReader::read`] would neither change a field nor learn from it. False if in doubt.
     #[inline]
-    pub(super) fn is_verbatim(&self, text: &[u8], kind: CsvColumnKind) -> bool {
+    pub(super) fn is_verbatim(&self, CsvField { text, is_quoted }: CsvField<'_>, kind: CsvColumnKind) -> bool {
         match (kind, text) {
-            (_, []) => true,
+            (CsvColumnKind::Text, _) if is_quoted => true,
+            (_, []) => !is_quoted,
             _ if self.spelling.null.is_some() => false,
             (CsvColumnKind::Text, _) => text != b"NA",
             (_, [..=b' ' | b'N', ..]) => false,
             (CsvColumnKind::Scalar, _) => true,
             (CsvColumnKind::Date, _) => begins_with_year(text),
-            (CsvColumnKind::Fraction, _) => {
-                let points = text.iter().filter(|byte| **byte == b'.').count();
-                points == 0 || (points == 1 && self.point.is_some())
-            }
+            (CsvColumnKind::Fraction, _) => match text.iter().position(|byte| matches!(byte, b'.' | b',')) {
+                Some(at) => {
+                    text[at] == b'.'
+                        && self.point.is_some()
+                        && !text[at + 1..].iter().any(|byte| matches!(byte, b'.' | b','))
+                }
+                None => true,
+            },
             _ => false,
         }
     }

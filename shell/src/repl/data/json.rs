@@ -255,7 +255,7 @@ impl Parser<'_> {
     fn value(&mut self, depth: usize) -> Parsed<()> {
         match self.peek() {
             _ if depth > MAX_DEPTH => return Err("at most 500 levels of nesting"),
-            Some(b'"') => drop(self.string()?),
+            Some(b'"') => self.string().map(drop)?,
             Some(b'{') => self.object(depth)?,
             Some(b'[') => {
                 self.at += 1;

@@ -236,8 +236,8 @@ impl Shell {
     pub(super) fn create_file_table(&mut self, file: &DataFile, table: &str, before: &str) -> Result<(), SqlError> {
         // The hints name options, which only `.import` has.
         let explain = |hint: &str| {
-            let command = if hint.contains(" --") { " Options go with .import --types FILE TABLE." } else { "" };
-            format!("{hint}{command}")
+            let names_option = hint.contains(" --") && !hint.contains("--encoding") && !hint.contains(".import");
+            format!("{hint}{}", if names_option { " Options go with .import --types FILE TABLE." } else { "" })
         };
         let explained = |error: SqlError| SqlError { hint: error.hint.as_deref().map(explain), span: None, ..error };
         let mut load = self.begin_load(file, LoadOptions { detects_types: true, ..LoadOptions::default() })?;

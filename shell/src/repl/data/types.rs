@@ -11,9 +11,7 @@
 //!
 //! Invariant: a column is `text` if another type would lose a part of a value, or would need a guess.
 
-use crate::repl::csv::{
-    CsvColumnKind, DATE_ORDER_HINT, THOUSANDS_SEPARATOR_HINT, Warnings, may_be_thousands_separator,
-};
+use crate::repl::csv::{CsvColumnKind, THOUSANDS_SEPARATOR_HINT, Warnings, may_be_thousands_separator};
 
 /// A set of the constants below: the features of a value, or of all values of a column.
 pub(super) type Shape = u16;
@@ -49,6 +47,8 @@ const MAX_TYPED_BYTES: usize = 1000;
 const MAX_WARNINGS: usize = 5;
 const MIXED_COLUMN_HINT: &str = "Text is compared by its characters, so that 99 is greater than 120.";
 const DECIMAL_COMMA_HINT: &str = "If these are lists, load the file as text with .import.";
+const DATE_ORDER_HINT: &str =
+    "If the day comes first, SET DateStyle = DMY and read the file again. .import takes --dates dmy or mdy.";
 const UNCLEAR_COMMA_HINT: &str = "If the comma is a decimal mark, say --decimal-comma.";
 
 pub(super) const TEXT_TYPE: (&str, CsvColumnKind) = ("text", CsvColumnKind::Text);
