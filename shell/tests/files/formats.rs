@@ -31,6 +31,8 @@ fn headers_and_titles_are_detected() {
             ("Prices of 2025\n\nid;price\n1;1,50\n", "{id:1,price:1.50}", "line 3 was taken for the header"),
             ("Report,,\na,b,c\n1,2,3\n", "{a:1,b:2,c:3}", "line 2 was taken for the header"),
             ("tags\na;b\nc;d\n", "{tags:a;b}{tags:c;d}", "loaded as one column"),
+            ("name;post code\nAnn;Ulm, Mitte\n", "{name:Ann,post code:Ulm, Mitte}", ""),
+            ("# from a, b and c\n# today\nx\ty\n1\t2\n", "{x:1,y:2}", "line 3 was taken for the header"),
             ("[id],[n]\n1,2\n", "{[id]:1,[n]:2}", ""),
             ("a,b\n1,2\n3\n", "", "line 3 has 1 field instead of 2"),
             (&"a,".repeat(40_000), "", "at most 32767 columns"),

@@ -62,7 +62,7 @@ pub(super) fn fields_of(
             let error = SqlError::usage_error(format!("line {number} has a quote that is never closed"));
             return Err(error.with_hint("If quotes are plain characters in this file, say --quotes off."));
         }
-        Ok((delimiter, record.fields().map(|field| String::from_utf8_lossy(field.text).trim().to_owned()).collect()))
+        Ok((delimiter, trimmed_fields(&record)))
     };
     let usual = if options.decimal_comma { b';' } else { b',' };
     let mut found: Vec<_> = DELIMITERS.into_iter().flat_map(split).collect();
@@ -108,28 +108,41 @@ pub(super) fn find_table_start(
         lines.push((above, source.line(encoding)?));
     }
     lines.retain(|(_, line)| !line.trim_ascii().is_empty());
-    Ok(DELIMITERS.into_iter().filter(|it| options.delimiter.is_none_or(|given| given == *it)).find_map(|delimiter| {
-        let split = |at: usize| {
-            let mut record = options.new_record(delimiter);
-            record.read(&lines.get(at)?.1, 0).ok()?;
-            let fields = record.fields().map(|field| String::from_utf8_lossy(field.text).trim().to_owned());
-            Some(fields.collect::<Vec<String>>())
-        };
-        // A spreadsheet fills the line of a title with delimiters. A comment may have any text.
-        let is_title = |fields: &[String]| {
-            let is_comment = fields.first().is_some_and(|text| text.starts_with("# "));
-            fields.iter().skip(1).all(String::is_empty)
-                || (is_comment && split(1).is_some_and(|next| next.len() != fields.len()))
-        };
-        let at =
-            (0..lines.len()).find(|at| !split(*at).is_some_and(|fields| is_title(&fields))).filter(|at| *at > 0)?;
-        let (title, header) = (split(0)?, split(at)?);
-        if split(at + 1).map_or(at > 1, |row| row.len() != header.len()) {
+    lines.iter_mut().for_each(|(_, line)| line.truncate(MAX_FIRST_LINE_BYTES));
+    let split = |at: usize, delimiter: u8| {
+        let mut record = options.new_record(delimiter);
+        record.read(&lines.get(at)?.1, 0).ok()?;
+        Some(trimmed_fields(&record))
+    };
+    let delimiters = options.delimiter.map_or(DELIMITERS.to_vec(), |given| vec![given]);
+
+    // A spreadsheet fills the line of a title with delimiters.
+    let has_one_value = |fields: &[String]| fields.iter().skip(1).all(String::is_empty);
+    let begins_table = |delimiter: &u8| match (split(0, *delimiter), split(1, *delimiter)) {
+        (Some(header), Some(row)) => !has_one_value(&header) && header.len() == row.len(),
+        _ => false,
+    };
+    if delimiters.iter().any(begins_table) {
+        return Ok(None);
+    }
+
+    Ok(delimiters.into_iter().find_map(|delimiter| {
+        let is_title =
+            |at: &usize| lines[*at].1.starts_with(b"# ") || split(*at, delimiter).is_some_and(|it| has_one_value(&it));
+        let at = (0..lines.len()).find(|at| !is_title(at)).filter(|at| *at > 0)?;
+        let (skipped_lines, header) = (lines[at].0, split(at, delimiter)?);
+        if split(at + 1, delimiter).map_or(at > 1, |row| row.len() != header.len()) {
             return None;
         }
-        let is_prose = at > 1 || title.len() > 1 || first.trim().contains(' ') || lines[at].0 > skipped + 1;
+        // One word right above the rows is more likely the name of their only column.
+        let is_prose =
+            skipped_lines > skipped + 1 || first.trim_end_matches(['\r', '\n']).contains([' ', char::from(delimiter)]);
         let names = header.iter().filter(|field| looks_like_name(field)).count();
         let is_header = names > 1 && header.iter().all(|field| field.is_empty() || looks_like_name(field));
-        Some(TableStart { skipped: lines[at].0, delimiter, is_below_title: is_prose && is_header })
+        Some(TableStart { skipped: skipped_lines, delimiter, is_below_title: is_prose && is_header })
     }))
+}
+
+fn trimmed_fields(record: &CsvRecord) -> Vec<String> {
+    record.fields().map(|field| String::from_utf8_lossy(field.text).trim().to_owned()).collect()
 }
