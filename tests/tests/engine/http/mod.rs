@@ -51,6 +51,18 @@ async fn the_manual_lists_every_metric() {
 }
 
 #[tokio::test]
+async fn the_top_statements_leave_out_those_of_the_shell() {
+    let (node, listener) = listen("127.0.0.1:0").await;
+    node.db().batch("CREATE USER ann SUPERUSER PASSWORD 'x'; CREATE TABLE t (a int)").await.unwrap();
+    node.db().batch("SELECT pg_catalog.max(a) AS of_user FROM t").await.unwrap();
+    node.db().batch("SELECT relname AS of_shell FROM pg_catalog.pg_class").await.unwrap();
+    let cookie = log_in(&listener, "role=ann&database=postgres&password=x").await;
+    let statements = page(&listener, "/statements", &cookie).await;
+    assert!(statements.contains("of_user") && !statements.contains("of_shell"), "{statements}");
+    node.shutdown().await.unwrap();
+}
+
+#[tokio::test]
 async fn a_draining_node_lives_and_is_not_ready() {
     let (node, listener) = listen("127.0.0.1:0").await;
     assert_eq!(status(&listener, "GET /readyz HTTP/1.0", "").await, 200);
