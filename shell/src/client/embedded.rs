@@ -114,12 +114,8 @@ impl Connection for EmbeddedConnection {
         let synced = self.session.sync().await;
         let prepared =
             prepared.and_then(|prepared| synced.map(|()| prepared)).map_err(|error| self.note_error(&error))?;
-        let column_type = |column: &ColumnDesc| ColumnType {
-            name: column.name.to_string(),
-            oid: column.ty.oid(),
-            typmod: column.ty.typmod(),
-        };
-        Ok(prepared.columns.as_deref().unwrap_or_default().iter().map(column_type).collect())
+        let columns = prepared.columns.as_deref().unwrap_or_default().iter().zip(prepared.column_type_ids());
+        Ok(columns.map(|(column, (oid, typmod))| ColumnType { name: column.name.to_string(), oid, typmod }).collect())
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {

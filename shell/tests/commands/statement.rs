@@ -86,10 +86,8 @@ fn gdesc_runs_nothing() {
     on_both_targets(|target| {
         let ran = pipe(["sql", target, "--keep-going", "--format", "raw"], script);
         assert!(ran.out == expected && ran.err.contains("LINE 1: select nope"), "{ran:?}");
-        if !target.is_empty() {
-            let mood = "create type mood as enum ('sad'); select 'sad'::mood as m \\gdesc";
-            assert_eq!(pipe(["sql", target, "--format", "raw"], mood).out, "m|mood\n");
-        }
+        let mood = "create type mood as enum ('sad'); select 'sad'::mood as m \\gdesc";
+        assert_eq!(pipe(["sql", target, "--format", "raw"], mood).out, "m|mood\n");
     });
 }
 
