@@ -24,22 +24,23 @@ pub(super) struct Listing<'a> {
     pub(super) is_verbose: bool,
     /// Whether `S` asks for the objects of the system too.
     has_system_objects: bool,
-    /// Whether `.` and `"` in the pattern are ordinary characters.
-    is_plain: bool,
 }
 
 impl<'a> Listing<'a> {
     pub(super) fn new(command: &str, pattern: Option<&'a str>, is_interactive: bool) -> Listing<'a> {
         // Scripts keep the rows that these commands have listed since the first release.
-        let is_plain =
+        let ignores_system =
             !is_interactive && matches!(without_modifiers(command), "\\d" | "\\dt" | "\\di" | "\\ds" | "\\df" | "\\dp");
-        let has_system_objects = !is_plain && command.contains('S');
-        Listing { pattern, is_verbose: command.contains('+'), has_system_objects, is_plain }
+        Listing {
+            pattern,
+            is_verbose: command.contains('+'),
+            has_system_objects: !ignores_system && command.contains('S'),
+        }
     }
 
     /// The condition on an object's name, and on its schema `n`.
     pub(super) fn condition(&self, name_column: &str) -> String {
-        let (schema, name) = like_patterns(self.pattern.unwrap_or("*"), self.is_plain);
+        let (schema, name) = like_patterns(self.pattern.unwrap_or("*"));
         let schemas = match schema {
             Some(schema) => format!("n.nspname LIKE {}", literal(&schema)),
             None if self.has_system_objects => "true".to_owned(),
@@ -62,16 +63,16 @@ impl<'a> Listing<'a> {
 
 /// A pattern of psql as patterns of LIKE, for the schema and the name. `*` stands for any characters and `?` for one,
 /// except in double quotes, which also keep the case.
-fn like_patterns(pattern: &str, is_plain: bool) -> (Option<String>, String) {
+fn like_patterns(pattern: &str) -> (Option<String>, String) {
     let (mut schema, mut like, mut is_quoted) = (None, String::new(), false);
     let mut characters = pattern.chars().peekable();
     while let Some(c) = characters.next() {
         match c {
             '"' if is_quoted && characters.next_if_eq(&'"').is_some() => like.push(c),
-            '"' if !is_plain => is_quoted = !is_quoted,
+            '"' => is_quoted = !is_quoted,
             '_' | '%' | '\\' => like.extend(['\\', c]),
             _ if is_quoted => like.push(c),
-            '.' if !is_plain => schema = Some(std::mem::take(&mut like)),
+            '.' => schema = Some(std::mem::take(&mut like)),
             '*' => like.push('%'),
             '?' => like.push('_'),
             _ => like.extend(c.to_lowercase()),
@@ -193,9 +194,8 @@ mod tests {
 
     #[test]
     fn patterns_are_those_of_psql() {
-        assert_eq!(like_patterns("Acc*_?", false), (None, "acc%\\__".to_owned()));
-        assert_eq!(like_patterns("S*.\"A.\"\"*\"", false), (Some("s%".to_owned()), "A.\"*".to_owned()));
-        assert_eq!(like_patterns("s.\"A\"", true), (None, "s.\"a\"".to_owned()));
+        assert_eq!(like_patterns("Acc*_?"), (None, "acc%\\__".to_owned()));
+        assert_eq!(like_patterns("S*.\"A.\"\"*\""), (Some("s%".to_owned()), "A.\"*".to_owned()));
         assert!(Listing::new("\\dv", Some("o'b"), false).condition("c").ends_with(" AND c LIKE 'o''b'"));
     }
 }
