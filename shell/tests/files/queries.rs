@@ -109,3 +109,24 @@ fn a_pipe_can_be_named_again() {
     assert_eq!(pipe(["sql", "--format", "raw", "-e", commands], "a\n9\n10\n").out, "19\n10\n");
     assert!(pipe(["sql"], "table '/dev/stdin';\n").err.contains("standard input holds the statements"));
 }
+
+#[test]
+fn undo_passes_over_the_loads_of_files() {
+    assert_prints(
+        "create table t as select 7 as a;
+         delete from t;
+         select count(*) from 'sales.csv';
+         select count(*) from 'Order Lines.json';
+         undo last transaction;
+         table t;
+         undo last transaction;
+         select count(*) from t;",
+        "2 2 7 0",
+    );
+}
+
+#[test]
+fn a_statement_from_the_database_reads_no_file() {
+    let ran = with_named_files(&FILES, "select $$table 'sales.csv'$$ \\gexec");
+    assert!(ran.out.is_empty() && ran.err.contains("relation \"sales.csv\" does not exist"), "{ran:?}");
+}

@@ -9,6 +9,7 @@
 //! | files | job |
 //! |---|---|
 //! | `paths`, `tables` | the files that a statement names, and their temporary tables |
+//! | `undo` | keeps their loads out of `UNDO LAST TRANSACTION` |
 //! | `target` | a file in place of a database |
 //! | `file`, `load` | files and pipes; the format, and the statements of a load |
 //! | `delimited`, `layout`, `header` | CSV: its rows, its first lines, and the columns of its fields |
@@ -30,6 +31,7 @@ mod paths;
 mod tables;
 mod target;
 mod types;
+mod undo;
 
 pub(super) use load::{LoadOptions, column_names};
 pub(super) use tables::{FileTables, table_name_of};

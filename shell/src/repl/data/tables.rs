@@ -7,6 +7,7 @@
 use super::file::{DataFile, FileVersion, is_standard_input, stem_and_extension};
 use super::header::MAX_NAME_BYTES;
 use super::paths::{TablePath, find_table_paths, stores_query};
+use super::undo::HiddenCommit;
 use crate::client::SqlError;
 use crate::repl::meta::path;
 use crate::repl::shell::Shell;
@@ -20,6 +21,9 @@ use std::path::{Path, PathBuf};
 pub(in crate::repl) struct FileTables {
     /// The temporary directory of `quorate sql FILE`.
     pub(in crate::repl) scratch: Option<PathBuf>,
+    /// Whether the statements come from the database, by `\gexec`.
+    pub(in crate::repl) is_generated: bool,
+    pub(super) hidden_commit: Option<HiddenCommit>,
     loaded: Vec<LoadedFile>,
     /// The pipes that were read, which cannot be read again.
     spooled: Vec<(PathBuf, DataFile)>,
@@ -49,8 +53,12 @@ impl Shell {
         sql: &str,
         run: &mut dyn FnMut(&mut Shell, &str) -> Result<(), SqlError>,
     ) -> Result<(), SqlError> {
-        // Under `\restrict` the statements are another party's, and must not reach this machine's files.
-        let paths = if self.restricted.is_none() { find_table_paths(sql) } else { Vec::new() };
+        if let Some(undo) = self.undo_by_id(sql) {
+            return run(self, &undo).map_err(|error| SqlError { span: None, ..error });
+        }
+        // Under `\restrict` and `\gexec` the statements are another party's, and must not reach this machine's files.
+        let is_users = self.restricted.is_none() && !self.files.is_generated;
+        let paths = if is_users { find_table_paths(sql) } else { Vec::new() };
         if paths.is_empty() {
             return run(self, sql);
         }
@@ -122,7 +130,8 @@ impl Shell {
         let state = |oid: Option<String>| Some((oid?, file.version, encoding, date_style.clone()));
         if oid.is_none() || state(oid.clone()) != self.files.loaded[at].state {
             let drop_old = if oid.is_some() { format!("DROP TABLE {table};") } else { String::new() };
-            self.create_file_table(&file, &table, &drop_old).map_err(with_temporary_table_hint)?;
+            let loaded = self.with_hidden_commit(&mut |shell| shell.create_file_table(&file, &table, &drop_old));
+            loaded.map_err(with_temporary_table_hint)?;
             self.files.loaded[at].state = state(self.oid_of(&table)?);
         }
         Ok(Some(table))

@@ -95,7 +95,10 @@ pub(super) fn gexec(shell: &mut Shell) -> Result<(), SqlError> {
         if !shell.is_confirmed(&generated) {
             break;
         }
-        shell.show(&generated, false)?;
+        shell.files.is_generated = true;
+        let done = shell.show(&generated, false);
+        shell.files.is_generated = false;
+        done?;
     }
     Ok(())
 }
