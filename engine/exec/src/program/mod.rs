@@ -362,8 +362,10 @@ impl ProgramNode {
     fn prune_columns_for_delete(&mut self, delete: &Delete) {
         let ProgramOp::Scan(scan, layout) = &mut self.step else { return };
         // The keys that children refer to are among the indexed columns.
-        let indexed = scan.table.all_indexes().flat_map(|index| index.used_columns());
-        let mut needed: BTreeSet<usize> = indexed.filter_map(|id| scan.table.column_position(id)).collect();
+        let indexed: Vec<_> = scan.table.all_indexes().flat_map(|index| index.used_columns()).collect();
+        // A partition's columns come in the order of its parent, so a slot need not be the column's position.
+        let is_indexed = |slot: &usize| indexed.contains(&scan.table.columns[scan.columns[*slot]].id);
+        let mut needed: BTreeSet<usize> = (0..layout.width).filter(is_indexed).collect();
         delete.returning.iter().flatten().for_each(|expr| collect_columns(expr, &mut needed));
 
         let locks_for_write = scan.lock.is_none_or(|lock| !lock.must_hold);

@@ -151,12 +151,14 @@ async fn a_delete_changes_the_same_rows_when_it_fetches_only_some_columns() {
     run_all(&mut session, TABLES).await;
     run_all(&mut session, &["create index on t (lower(s)) where h > 900", "set scan_page_rows = 8"]).await;
     let left = "select (select array_agg(id) from t), (select array_agg(id order by id) from t where n = 2), \
-                (select array_agg(id order by id) from t where lower(s) = 'name 1' and h > 900), (select sum(late) from r)";
+                (select array_agg(id order by id) from t where lower(s) = 'name 1' and h > 900), (select sum(late) from r), \
+                (select array_agg(id order by id) from p)";
     for sql in [
         "delete from t where d > 0.25 returning id, x, c",
         "delete from t where id > 20 and u::text < 'd' returning *",
         "delete from t where j ->> 'k' = 'v' returning j",
         "delete from t where 10 / (id - 100) > 0",
+        "delete from p where k > 1 and id % 3 = 0 returning id",
         "delete from r where word = 'old' returning late",
     ] {
         let mut outcomes = Vec::new();

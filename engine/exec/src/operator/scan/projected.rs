@@ -13,6 +13,7 @@ use crate::pushdown::{ColumnDemand, ColumnProgram, ScanOutputUsage};
 use bytes::Bytes;
 use quorate_planner::plan::Scan;
 use quorate_storage::Feature;
+use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::collections::VecDeque;
@@ -64,7 +65,13 @@ impl ProjectedRows {
         if !locks_rows(scan, context) {
             return Ok(Some(rows));
         }
-        let keys = rows.into_iter().map(|row| layout.index.row_key(&row)).collect();
+        // Keys are made of rows in the table's order, from which the slots of a partition's scan may differ.
+        let mut in_table = vec![Value::Null; scan.table.columns.len()];
+        let key_of = |row: Row| {
+            scan.columns.iter().zip(row).for_each(|(place, value)| in_table[*place] = value);
+            layout.index.row_key(&in_table)
+        };
+        let keys = rows.into_iter().map(key_of).collect();
         lock_all_rows(scan, layout, keys, context).await.map(Some)
     }
 }
