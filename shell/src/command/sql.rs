@@ -125,7 +125,7 @@ pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
             opened.greeting
         ));
     } else if opened.is_new && context.terminal.stderr {
-        // The name may be a typing error. Without a terminal nobody is there to notice, and logs stay empty.
+        // The name may be a typing error. Only a user at a terminal would notice, and the logs of scripts stay empty.
         context.print_progress(&format!("quorate: {}", opened.greeting));
     }
     let target = Arc::new(ShellTarget::new(context, runtime.clone(), opened));

@@ -62,6 +62,7 @@ fn a_signal_removes_the_directory() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "needs script: .ci/run runs it"]
 fn the_prompt_names_the_table_and_a_waiting_pipe_can_be_cancelled() {
     use crate::support::terminal::Terminal;
     if !Terminal::is_available() {
