@@ -23,7 +23,7 @@ use quorate_planner::plan::{CopyFrom, Expr, PlanBody};
 use quorate_txn::{Transaction, WriteMark};
 use quorate_types::Encoding;
 use quorate_types::budget::ValueBudget;
-use quorate_types::interrupt::{Interrupt, query_canceled_error};
+use quorate_types::interrupt::{Interrupt, query_canceled_error, spend_and_yield};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -317,6 +317,8 @@ impl Session {
         let mut value_bytes = 0;
         let after_fields = exprs_after_fields(&source.step, plan.fields.len());
         while let Some(input) = copy.pop_pending() {
+            // Once the turn is over, each value would read the clock until the next yield.
+            spend_and_yield(1).await?;
             let mut budget = ValueBudget::default();
             let (mut values, line) = match input {
                 CopyInputRow::Line(line) => {
