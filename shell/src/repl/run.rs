@@ -147,10 +147,15 @@ impl Shell {
         self.submit(sql, &mut rows, &mut CopyData::new(CopyOrigin::StandardInput)).map(|()| rows)
     }
 
+    /// Runs a statement and returns its first value that is not NULL.
+    pub(super) fn query_value(&mut self, sql: &str) -> Result<Option<String>, SqlError> {
+        Ok(self.query_rows(sql)?.rows.into_iter().flatten().flatten().next())
+    }
+
     /// A dump names its encoding with `SET client_encoding`. The shell converts the file, so the session stays in
     /// UTF-8.
     fn adopt_client_encoding(&mut self) -> Result<(), SqlError> {
-        let name = self.query_rows("SHOW client_encoding")?.rows.into_iter().flatten().flatten().next();
+        let name = self.query_value("SHOW client_encoding")?;
         self.encoding = name.as_deref().and_then(Encoding::parse).unwrap_or_default();
         self.query_rows("SET client_encoding = 'UTF8'").map(drop)
     }

@@ -39,9 +39,14 @@ enum TableSize {
 }
 
 impl Shell {
+    /// Whether a person types the statements, and wants to be asked before data is lost.
+    pub(super) fn asks_questions(&self) -> bool {
+        self.settings.safe && self.options.interactive && self.depth == 0
+    }
+
     /// Whether the statement may run. An interactive user must confirm a destructive one.
     pub(super) fn is_confirmed(&mut self, sql: &str) -> bool {
-        if !self.settings.safe || !self.options.interactive || self.depth > 0 {
+        if !self.asks_questions() {
             return true;
         }
         let mut phrases = Vec::new();
@@ -52,11 +57,13 @@ impl Shell {
                 TableSize::Unknown => phrases.push(loss.phrase(None)),
             }
         }
-        if phrases.is_empty() {
-            return true;
-        }
+        phrases.is_empty() || self.ask_to_go_on(&question(&phrases))
+    }
+
+    /// Asks a question whose default answer is no.
+    pub(super) fn ask_to_go_on(&mut self, question: &str) -> bool {
         self.flush();
-        let answer = InterruptListener::new(&self.runtime).and_then(|mut keyboard| keyboard.line(&question(&phrases)));
+        let answer = InterruptListener::new(&self.runtime).and_then(|mut keyboard| keyboard.line(question));
         let is_yes = answer.is_ok_and(|answer| matches!(answer.trim(), "y" | "Y" | "yes"));
         if !is_yes {
             self.print_message("Nothing was done.");

@@ -52,7 +52,7 @@ fn nth_placeholder(args: &'static str, typed: &[&str]) -> &'static str {
 }
 
 /// The options of `.import` that take a value.
-const VALUED_OPTIONS: [&str; 6] = ["--skip", "--delimiter", "--quotes", "--null", "--dates", "--format"];
+const VALUED_OPTIONS: [&str; 5] = ["--skip", "--delimiter", "--quotes", "--null", "--dates"];
 
 /// The placeholder that NAME or PATTERN stands for in a command.
 fn kind_of_name(command: &str) -> &'static str {

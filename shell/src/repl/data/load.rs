@@ -197,7 +197,7 @@ pub(super) fn split_copy_context(context: &str) -> Option<(&str, usize, &str)> {
 
 impl Shell {
     pub(in crate::repl) fn date_style(&mut self) -> Result<String, SqlError> {
-        Ok(self.query_rows("SHOW DateStyle")?.rows.into_iter().flatten().flatten().next().unwrap_or_default())
+        Ok(self.query_value("SHOW DateStyle")?.unwrap_or_default())
     }
 
     fn begin_load<'a>(&mut self, file: &'a DataFile, options: LoadOptions) -> Result<Load<'a>, SqlError> {

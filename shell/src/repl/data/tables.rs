@@ -139,7 +139,7 @@ impl Shell {
 
     fn oid_of(&mut self, table: &str) -> Result<Option<String>, SqlError> {
         let sql = qualify_with_pg_catalog(&format!("SELECT to_regclass({})::oid", literal(table)));
-        Ok(self.query_rows(&sql)?.rows.into_iter().flatten().flatten().next())
+        self.query_value(&sql)
     }
 
     /// The content of a pipe that a statement has read.

@@ -43,7 +43,6 @@ impl Shell {
     }
 
     fn last_commit_id(&mut self) -> Option<u64> {
-        let rows = self.query_rows("SELECT quorate.last_commit_id()::pg_catalog.text").ok()?.rows;
-        rows.into_iter().flatten().flatten().next()?.parse().ok()
+        self.query_value("SELECT quorate.last_commit_id()::pg_catalog.text").ok()??.parse().ok()
     }
 }

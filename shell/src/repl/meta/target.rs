@@ -3,7 +3,6 @@
 use super::words::{path, unquoted};
 use crate::client::{PromptStatus, SqlError, TargetAddress, TargetControl, fetch};
 use crate::render::sanitize_message;
-use crate::repl::keyboard::InterruptListener;
 use crate::repl::qualify_with_pg_catalog;
 use crate::repl::shell::Shell;
 use std::path::{Path, PathBuf};
@@ -48,9 +47,8 @@ pub(super) fn open(shell: &mut Shell, target: Option<&str>) -> Result<(), SqlErr
 
     // A person is asked before data is lost. A script is warned afterwards.
     let loses_data = control.is_temporary() && !shell.targets.is_saved && !query(shell, USER_OBJECTS_QUERY)?.is_empty();
-    let asks = loses_data && shell.settings.safe && shell.options.interactive && shell.depth == 0;
-    if asks && !is_loss_confirmed(shell) {
-        shell.print_message("Nothing was done.");
+    let asks = loses_data && shell.asks_questions();
+    if asks && !shell.ask_to_go_on("This database will be lost; .save DIR would keep it. Go on? [y/N] ") {
         return Ok(());
     }
     let greeting = control.open(&address, &mut |connector| {
@@ -114,13 +112,6 @@ fn control_outside_transaction(shell: &Shell, command: &str) -> Result<Arc<dyn T
         return Err(error.with_hint("COMMIT or ROLLBACK first."));
     }
     shell.targets.control.clone().ok_or_else(|| SqlError::usage_error(format!("{command} works in `quorate sql` only")))
-}
-
-fn is_loss_confirmed(shell: &mut Shell) -> bool {
-    shell.flush();
-    let question = "This database will be lost; .save DIR would keep it. Go on? [y/N] ";
-    let answer = InterruptListener::new(&shell.runtime).and_then(|mut keyboard| keyboard.line(question));
-    answer.is_ok_and(|answer| matches!(answer.trim(), "y" | "Y" | "yes"))
 }
 
 /// The values that a query of the catalog returns.
