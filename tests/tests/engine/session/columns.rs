@@ -158,7 +158,7 @@ async fn a_delete_changes_the_same_rows_when_it_fetches_only_some_columns() {
         "delete from t where id > 20 and u::text < 'd' returning *",
         "delete from t where j ->> 'k' = 'v' returning j",
         "delete from t where 10 / (id - 100) > 0",
-        "delete from p where k > 1 and id % 3 = 0 returning id",
+        "delete from p where k = 3 and id % 3 = 0 returning id",
         "delete from r where word = 'old' returning late",
     ] {
         let mut outcomes = Vec::new();
@@ -170,6 +170,9 @@ async fn a_delete_changes_the_same_rows_when_it_fetches_only_some_columns() {
         }
         assert_eq!(outcomes[0], outcomes[1], "{sql}");
     }
+    // The one partition that is read has its columns in another order than its parent.
+    run_all(&mut session, &["delete from p where k = 3"]).await;
+    assert!(answer(&mut session, "select count(*) from p").await.contains("104"));
     node.shutdown().await.unwrap();
 }
 
