@@ -46,7 +46,7 @@ impl CopyFields {
     }
 
     /// Applies FORCE_NOT_NULL and FORCE_NULL to a field. `null` is the text that stands for NULL.
-    pub(super) fn apply_null_options(&mut self, place: usize, null: &str, (never_null, always_null): (bool, bool)) {
+    pub(super) fn apply_null_options(&mut self, place: usize, null: &str, never_null: bool, always_null: bool) {
         let field = &mut self.fields[place];
         field.is_null = match field.is_null {
             true => !never_null,
@@ -77,7 +77,7 @@ impl FieldsBuilder {
 
     #[inline]
     pub fn end_field(&mut self, is_null: bool) -> Result<(), Error> {
-        if self.fields.len() > MAX_LINE_FIELDS {
+        if self.fields.len() == MAX_LINE_FIELDS {
             return Err(extra_data_error());
         }
         if self.encoding != Encoding::Utf8 {

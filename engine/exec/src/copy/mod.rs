@@ -188,7 +188,7 @@ impl CopyDecoder {
         }
         if !self.layout.force_not_null.is_empty() || !self.layout.force_null.is_empty() {
             for at in 0..fields.count() {
-                fields.apply_null_options(at, &self.layout.null, (self.never_null[at], self.always_null[at]));
+                fields.apply_null_options(at, &self.layout.null, self.never_null[at], self.always_null[at]);
             }
         }
         Ok(fields)
