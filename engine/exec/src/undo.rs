@@ -93,7 +93,7 @@ pub async fn undo(context: &mut Context<'_>, id: Option<&Expr>, skip_changed: bo
     let before = TxnId(id.0.saturating_sub(1));
     let timeline = CatalogTimeline::read(context, before, id).await?;
     let _beginning = context.client.begin_as_of(before).await?;
-    if timeline.next_commit().is_some() {
+    if timeline.changes_permanent_objects() {
         let hint = format!(
             "UNDROP TABLE brings a dropped table back, and RESTORE TABLE name AS OF SYSTEM TIME {before} its earlier rows."
         );

@@ -130,3 +130,12 @@ fn a_statement_from_the_database_reads_no_file() {
     let ran = with_named_files(&FILES, "select $$table 'sales.csv'$$ \\gexec");
     assert!(ran.out.is_empty() && ran.err.contains("relation \"sales.csv\" does not exist"), "{ran:?}");
 }
+
+#[test]
+fn a_block_that_has_loaded_a_file_can_be_undone() {
+    let block = "create table t as select 1 as id, 7 as qty;
+                 begin; update t set qty = s.qty from 'sales.csv' s where s.id = t.id;";
+    assert_prints(&format!("{block} commit; table t; undo last transaction; table t;"), "1|99 1|7");
+    let ran = with_named_files(&FILES, &format!("{block} grant select on t to public; commit; undo last transaction;"));
+    assert!(ran.err.contains("changed the catalog"), "{ran:?}");
+}

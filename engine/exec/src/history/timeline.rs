@@ -32,6 +32,8 @@ pub(crate) struct CatalogTimeline {
     schemas: BTreeMap<u32, Arc<Schema>>,
     /// The commits that changed the catalog and are not applied yet.
     commits: VecDeque<(TxnId, Vec<CatalogEdit>)>,
+    /// The objects whose definitions or rights have changed within the interval.
+    changed: BTreeSet<u32>,
     /// The columns that were dropped since the interval began, each with its table, by their commits.
     dropped: BTreeMap<TxnId, Vec<(TableId, ColumnId)>>,
 }
@@ -95,6 +97,7 @@ impl CatalogTimeline {
             tables: newest.tables().map(|table| (table.id.0, table.clone())).collect(),
             schemas: newest.all::<Schema>().map(|schema| (schema.id.0, schema.clone())).collect(),
             commits: VecDeque::new(),
+            changed: changes.iter().filter(|change| change.id <= upto).map(object_of).collect(),
             dropped: BTreeMap::new(),
         };
         let (descriptors, decode) =
@@ -151,6 +154,12 @@ impl CatalogTimeline {
             withdrawn.extend(columns.iter().filter(|(table, _)| !could_read(*table)));
         }
         Ok(withdrawn)
+    }
+
+    /// Whether the interval has changed any object other than temporary tables and their schemas.
+    pub fn changes_permanent_objects(&self) -> bool {
+        let schema_of = |id: u32| self.known.table(TableId(id)).map_or(SchemaId(id), |table| table.schema);
+        self.changed.iter().any(|id| !self.known.is_temporary(schema_of(*id)))
     }
 
     /// A table as it is at the ID reached.
