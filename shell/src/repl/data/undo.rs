@@ -43,6 +43,6 @@ impl Shell {
     }
 
     fn last_commit_id(&mut self) -> Option<u64> {
-        self.query_value("SELECT quorate.last_commit_id()::pg_catalog.text").ok()??.parse().ok()
+        self.query_value("SELECT quorate.last_commit_id()::pg_catalog.text AS last").ok()??.parse().ok()
     }
 }
