@@ -8,7 +8,7 @@ use super::shell::Shell;
 use super::{literal, qualify_with_pg_catalog};
 use crate::client::{PromptStatus, Row, fetch};
 use crate::render::sanitize_message;
-use quorate::sql::parser::{AccessStatement, CopySource, DdlStatement, RoleSpec, StatementKind, TableAction, parse};
+use quorate::sql::parser::{AccessStatement, DdlStatement, RoleSpec, StatementKind, TableAction, TypeStatement, parse};
 use sqlparser::ast;
 
 /// Limit of the row count in a confirmation; beyond it the question says "more than".
@@ -153,11 +153,6 @@ fn add_losses(statement: &StatementKind, losses: &mut Vec<Loss>) {
         StatementKind::Sql(statement) => add_losses_of_sql(statement, losses),
         StatementKind::Definition(definition) => add_losses_of_definition(definition, losses),
         StatementKind::Explain { options, statement } if options.analyze => add_losses(&statement.kind, losses),
-        StatementKind::Copy(copy) => {
-            if let CopySource::Query(query) = &copy.source {
-                add_losses_of_query(query, losses);
-            }
-        }
         _ => {}
     }
 }
@@ -173,14 +168,14 @@ fn add_losses_of_sql(statement: &ast::Statement, losses: &mut Vec<Loss>) {
             losses.push(Loss::UpdatesAll(table_name(&update.table)));
         }
         ast::Statement::Truncate(truncate) => {
-            losses.extend(truncate.table_names.iter().map(|table| Loss::DeletesAll(table.name.to_string())));
+            losses.extend(truncate.table_names.iter().map(|table| Loss::DeletesAll(written(&table.name))));
             if truncate.cascade == Some(ast::CascadeOption::Cascade) {
                 losses
                     .push(Loss::Other("also empties every table that has a foreign key to an emptied one".to_owned()));
             }
         }
         ast::Statement::Drop { object_type: ast::ObjectType::Table, names, .. } => {
-            losses.extend(names.iter().map(|name| Loss::DropsTable(name.to_string())));
+            losses.extend(names.iter().map(|name| Loss::DropsTable(written(name))));
         }
         // Without CASCADE, only an empty schema is dropped.
         ast::Statement::Drop { object_type: ast::ObjectType::Schema, names, cascade: true, .. } => {
@@ -192,11 +187,14 @@ fn add_losses_of_sql(statement: &ast::Statement, losses: &mut Vec<Loss>) {
 
 /// A query changes rows in the parts of its WITH, or in the statement that follows them.
 fn add_losses_of_query(query: &ast::Query, losses: &mut Vec<Loss>) {
-    let parts = query.with.iter().flat_map(|with| &with.cte_tables).map(|part| &*part.query);
-    for part in parts.chain([query]) {
-        if let ast::SetExpr::Update(statement) | ast::SetExpr::Delete(statement) = &*part.body {
-            add_losses_of_sql(statement, losses);
+    let mut queries = vec![query];
+    while let Some(query) = queries.pop() {
+        match &*query.body {
+            ast::SetExpr::Update(statement) | ast::SetExpr::Delete(statement) => add_losses_of_sql(statement, losses),
+            ast::SetExpr::Query(parenthesized) => queries.push(parenthesized),
+            _ => {}
         }
+        queries.extend(query.with.iter().flat_map(|with| &with.cte_tables).map(|part| &*part.query));
     }
 }
 
@@ -209,10 +207,15 @@ fn add_losses_of_definition(definition: &DdlStatement, losses: &mut Vec<Loss>) {
                     && let ast::AlterTableOperation::DropColumn { column_names, .. } = &**operation
                 {
                     let loss =
-                        |column: &ast::Ident| Loss::DropsColumn { table: name.to_string(), column: column.to_string() };
+                        |column: &ast::Ident| Loss::DropsColumn { table: written(name), column: column.to_string() };
                     losses.extend(column_names.iter().map(loss));
                 }
             }
+        }
+        DdlStatement::Type(TypeStatement::Drop { names, cascade: true, .. }) => {
+            losses.extend(
+                names.iter().map(|name| Loss::Other(format!("drops the type {name} and every column of that type"))),
+            );
         }
         DdlStatement::Access(AccessStatement::DropOwned { roles, .. }) => {
             for role in roles {
@@ -228,10 +231,19 @@ fn drops_container(kind: &str, name: &ast::ObjectName) -> Loss {
     Loss::Other(format!("drops the {kind} {name} and all that is in it"))
 }
 
+/// A name as `to_regclass` reads it. sqlparser also takes a string for a name, and does not double every quote that it prints.
+fn written(name: &ast::ObjectName) -> String {
+    let part = |part: &ast::ObjectNamePart| match part.as_ident() {
+        Some(ident) if ident.quote_style.is_some() => format!("\"{}\"", ident.value.replace('"', "\"\"")),
+        _ => part.to_string(),
+    };
+    name.0.iter().map(part).collect::<Vec<_>>().join(".")
+}
+
 /// The name of a target, without its alias.
 fn table_name(target: &ast::TableWithJoins) -> String {
     match &target.relation {
-        ast::TableFactor::Table { name, .. } => name.to_string(),
+        ast::TableFactor::Table { name, .. } => written(name),
         other => other.to_string(),
     }
 }
@@ -253,10 +265,13 @@ mod tests {
             ("delete from t returning (select 1 where true)", "deletes all rows of t"),
             (
                 "with d as (delete from u returning a) update t set a = 1",
-                "deletes all rows of u; changes all rows of t",
+                "changes all rows of t; deletes all rows of u",
             ),
             ("explain analyze delete from t", "deletes all rows of t"),
-            ("copy (delete from t returning a) to stdout", "deletes all rows of t"),
+            ("((with d as (delete from t returning a) table d))", "deletes all rows of t"),
+            ("truncate 'A'", "deletes all rows of \"A\""),
+            ("delete from \"q\"\"\"\"x\"", "deletes all rows of \"q\"\"\"\"x\""),
+            ("drop type mood cascade", "drops the type mood and every column of that type"),
             ("truncate table t, only u", "deletes all rows of t; deletes all rows of u"),
             ("drop table if exists a, s.b cascade", "drops the table a; drops the table s.b"),
             ("alter table t add b int, drop column a", "drops the column a from all rows of t"),
