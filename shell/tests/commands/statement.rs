@@ -150,3 +150,15 @@ fn a_script_has_savepoints_only_if_it_asks() {
     }
     assert!(raw("\\set ON_ERROR_ROLLBACK maybe").err.contains("on, off or interactive"));
 }
+
+#[test]
+fn no_copy_is_saved_that_would_end_before_a_prepared_transaction() {
+    let place = tempfile::tempdir().unwrap();
+    let copy = place.path().join("copy");
+    let script = format!(
+        "create table t (n int); begin; insert into t values (1); prepare transaction 'g';\n.save {}",
+        copy.display()
+    );
+    let ran = pipe(["sql"], &script);
+    assert!(ran.code != 0 && ran.err.contains("'g' is prepared") && !copy.exists(), "{ran:?}");
+}

@@ -3,8 +3,8 @@
 use super::words::{path, unquoted};
 use crate::client::{PromptStatus, SqlError, TargetAddress, TargetControl, fetch};
 use crate::render::sanitize_message;
-use crate::repl::qualify_with_pg_catalog;
 use crate::repl::shell::Shell;
+use crate::repl::{detect_binary_file, qualify_with_pg_catalog};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,8 +13,10 @@ use std::sync::atomic::Ordering;
 const USER_OBJECTS_QUERY: &str = "SELECT 1 FROM (SELECT oid FROM pg_class WHERE relpersistence <> 't' \
     UNION ALL SELECT oid FROM pg_proc UNION ALL SELECT oid FROM pg_type WHERE typtype IN ('d', 'e') \
     UNION ALL SELECT oid FROM pg_database UNION ALL SELECT oid FROM pg_roles) o WHERE oid >= 16384 LIMIT 1";
+/// The tables of files, whose names begin with a quote, are not the user's.
 const TEMPORARY_TABLES_QUERY: &str = "SELECT quote_ident(relname) FROM pg_class \
-    WHERE relpersistence = 't' AND relkind IN ('r', 'p') AND pg_table_is_visible(oid) ORDER BY 1";
+    WHERE relpersistence = 't' AND relkind IN ('r', 'p') AND pg_table_is_visible(oid) AND relname NOT LIKE '''%' ORDER BY 1";
+const PREPARED_TRANSACTIONS_QUERY: &str = "SELECT quote_literal(gid) FROM pg_prepared_xacts LIMIT 1";
 
 /// The shell's hold on its target.
 #[derive(Default)]
@@ -44,6 +46,13 @@ pub(super) fn open(shell: &mut Shell, target: Option<&str>) -> Result<(), SqlErr
         TargetAddress::Directory(_) => TargetAddress::Directory(path(target.unwrap_or_default())),
         other => other,
     };
+    if let TargetAddress::Directory(file) = &address
+        && file.is_file()
+        && detect_binary_file(file).is_none()
+    {
+        let error = SqlError::usage_error(format!("{} is a file, and .open needs a directory", file.display()));
+        return Err(error.with_hint("Query a data file as SELECT * FROM 'FILE', or run a script with \\i FILE."));
+    }
 
     // A person is asked before data is lost. A script is warned afterwards.
     let loses_data = control.is_temporary() && !shell.targets.is_saved && !query(shell, USER_OBJECTS_QUERY)?.is_empty();
@@ -78,6 +87,11 @@ type CopyAction<'a> = &'a dyn Fn(&dyn TargetControl, &Path) -> Result<String, Sq
 fn copy(shell: &mut Shell, command: &str, directory: &str, action: CopyAction<'_>) -> Result<(), SqlError> {
     let directory = local_directory(command, directory)?;
     let control = control_outside_transaction(shell, command)?;
+    // A copy ends before the oldest prepared transaction, so it would lack later commits.
+    if let Some(name) = query(shell, PREPARED_TRANSACTIONS_QUERY)?.first() {
+        let error = SqlError::usage_error(format!("{command} cannot run while the transaction {name} is prepared"));
+        return Err(error.with_hint("End it with COMMIT PREPARED or ROLLBACK PREPARED first."));
+    }
     let temporary = query(shell, TEMPORARY_TABLES_QUERY)?;
     shell.flush();
 
