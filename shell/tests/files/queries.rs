@@ -139,3 +139,15 @@ fn a_block_that_has_loaded_a_file_can_be_undone() {
     let ran = with_named_files(&FILES, &format!("{block} grant select on t to public; commit; undo last transaction;"));
     assert!(ran.err.contains("changed the catalog"), "{ran:?}");
 }
+
+#[test]
+fn a_file_follows_every_table_keyword_of_a_query_and_every_role() {
+    assert_prints(
+        "with q as (select 1) table 'sales.csv' limit 1;
+         create table t (id int, qty int); insert into t table 'sales.csv';
+         create role low; set role low; select count(*) from 'sales.csv'; reset role;
+         begin; declare c cursor for table 'sales.csv'; fetch 1 from c; commit;
+         \\dt",
+        "1|99 2 1|99 public|t|table|root",
+    );
+}

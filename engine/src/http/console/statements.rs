@@ -13,7 +13,7 @@ FROM pg_stat_statements JOIN pg_database ON oid = dbid
 WHERE queryid IS NOT NULL AND ($1::text = '' OR $1::text = ANY (relids::text[]))
 AND NOT (query ~ 'pg_catalog\.' AND cardinality(relids) > 0 AND 16384 > ALL (relids::int8[]))
 AND query !~ '^abort work$|^start transaction read only, not deferrable$|^(savepoint|release|rollback to) (savepoint )?quorate_'
-AND query !~ '^(show datestyle|set transaction read write)$|^select pg_catalog\.(to_regclass|count.* as counted$)|::pg_catalog\.text as last$'
+AND query !~ '^(show datestyle|show role|set transaction read write)$|^select pg_catalog\.(to_regclass|count.* as counted$)|::pg_catalog\.text as last$'
 ORDER BY total_exec_time DESC LIMIT 25";
 const SLOW_STATEMENTS_SQL: &str = "SELECT * FROM quorate.slow_statements ORDER BY time DESC LIMIT 10";
 const TABLES_SQL: &str = "SELECT *, pg_total_relation_size(relid) AS bytes

@@ -13,6 +13,9 @@ const QUERY_VERBS: [&str; 14] = [
     "select", "with", "values", "table", "(", "insert", "update", "delete", "merge", "explain", "copy", "declare",
     "prepare", "create",
 ];
+/// Tokens after which TABLE begins a query.
+const QUERY_START_WORDS: [&str; 11] =
+    ["(", ")", "as", "for", "union", "intersect", "except", "all", "explain", "analyze", "verbose"];
 /// Reserved words that end a list of tables.
 const CLAUSE_WORDS: [&str; 14] = [
     "where",
@@ -102,12 +105,8 @@ pub(super) fn find_table_paths(sql: &str) -> Vec<TablePath> {
                 ("using", Clause::BeforeUsing) | ("join", Clause::Tables) => {
                     (clause, expects_table) = (Clause::Tables, true)
                 }
-                ("table", _) => {
-                    expects_table =
-                        at == 0 || before(&["(", "as", "union", "intersect", "except", "all", "explain", "analyze"])
-                }
+                ("table", _) => expects_table = at == 0 || before(&QUERY_START_WORDS) || is(0, &["insert"]),
                 ("values" | "with", _) if is_table => clause = Clause::Other,
-
                 (_, Clause::Tables) if is(at, &CLAUSE_WORDS) => clause = Clause::Other,
                 _ => {}
             },

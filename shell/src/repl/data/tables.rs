@@ -32,6 +32,8 @@ pub(in crate::repl) struct FileTables {
 struct LoadedFile {
     /// The path as the statement has it.
     path: String,
+    /// The owner of its table, which other roles cannot read.
+    role: Option<String>,
     /// The table's OID, and all else that its rows depend on.
     state: Option<(String, Option<FileVersion>, Encoding, String)>,
 }
@@ -119,12 +121,14 @@ impl Shell {
         }
         let file = self.open_once(&place).map_err(|error| with_path_hint(error, written))?;
 
-        let known = self.files.loaded.iter().position(|loaded| loaded.path == written);
+        let role = self.query_value("SHOW role")?;
+        let known = self.files.loaded.iter().position(|loaded| loaded.path == written && loaded.role == role);
         let at = known.unwrap_or(self.files.loaded.len());
         if known.is_none() {
-            self.files.loaded.push(LoadedFile { path: written.to_owned(), state: None });
+            self.files.loaded.push(LoadedFile { path: written.to_owned(), role, state: None });
         }
-        let name = Some(literal(written)).filter(|name| name.len() <= MAX_NAME_BYTES);
+        let is_first = self.files.loaded[..at].iter().all(|loaded| loaded.path != written);
+        let name = Some(literal(written)).filter(|name| is_first && name.len() <= MAX_NAME_BYTES);
         let table = format!("pg_temp.{}", quote_ident(&name.unwrap_or_else(|| format!("'file' {}", at + 1))));
         let (oid, encoding, date_style) = (self.oid_of(&table)?, self.encoding, self.date_style()?);
         let state = |oid: Option<String>| Some((oid?, file.version, encoding, date_style.clone()));

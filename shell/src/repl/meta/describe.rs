@@ -81,13 +81,13 @@ fn like_patterns(pattern: &str) -> (Option<String>, String) {
     (schema, like)
 }
 
-/// Relations whose kind is in the SQL list `kinds`.
+/// Relations whose kind is in the SQL list `kinds`, but for the temporary tables of files, whose names begin with a quote.
 pub(super) fn relations(shell: &mut Shell, kinds: &str, listing: &Listing<'_>) -> Result<(), SqlError> {
     let sql = format!(
         "SELECT n.nspname AS schema, c.relname AS name, {RELKIND_NAME_SQL} AS kind, r.rolname AS owner{} \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          LEFT JOIN pg_roles r ON r.oid = c.relowner \
-         WHERE c.relkind IN ({kinds}) AND {} ORDER BY 1, 2",
+         WHERE c.relkind IN ({kinds}) AND (c.relpersistence <> 't' OR c.relname NOT LIKE '''%') AND {} ORDER BY 1, 2",
         listing.relation_details(),
         listing.condition("c.relname"),
     );
