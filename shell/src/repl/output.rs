@@ -1,7 +1,9 @@
 //! Where results go: standard output, a file, another program, or the pager.
 
+use super::settings::aligned_format;
 use super::shell::Shell;
 use crate::client::SqlError;
+use crate::render::Format;
 use std::fs::File;
 use std::io::{self, BufWriter, Stdout, Write};
 use std::os::unix::fs::FileTypeExt as _;
@@ -49,6 +51,20 @@ impl Output {
     /// Whether results go to standard output.
     pub fn is_stdout(&self) -> bool {
         matches!(self, Output::Stdout(_) | Output::Spool(_))
+    }
+
+    /// The format that the name of a deferred file stands for.
+    fn format_by_extension(&self) -> Option<Format> {
+        let Output::DeferredFile(path) = self else { return None };
+        Some(match path.extension()?.to_ascii_lowercase().to_str()? {
+            "csv" => Format::Csv,
+            "tsv" => Format::Tsv,
+            "json" => Format::Json,
+            "jsonl" | "ndjson" => Format::Jsonl,
+            "md" => Format::Markdown,
+            "html" => Format::Html,
+            _ => return None,
+        })
     }
 
     /// Empties the file or starts the command, if that was deferred.
@@ -114,17 +130,24 @@ impl Shell {
     }
 
     /// Calls `work` with the output that `.once` or `\g` has chosen, if any. Times are left out of that output.
+    /// Unless the user has chosen a format, the name of a file does.
     pub(super) fn with_next_output(
         &mut self,
         work: &mut dyn FnMut(&mut Shell) -> Result<(), SqlError>,
     ) -> Result<(), SqlError> {
         let Some(next) = self.next_output.take() else { return work(self) };
         self.flush();
+        let format = next.format_by_extension().filter(|_| self.settings.format == aligned_format(self.terminal));
         let usual = std::mem::replace(&mut self.output, next);
-        let timing = std::mem::take(&mut self.settings.timing);
+        let settings = self.settings.clone();
+        self.settings.timing = false;
+        if let Some(format) = format {
+            self.settings.format = format;
+            self.settings.render.json_arrays = true;
+        }
         // An empty result replaces the file too.
         let done = work(self).and_then(|()| self.output.begin().map_err(|error| SqlError::output_error(&error)));
-        self.settings.timing = timing;
+        self.settings = settings;
         done.and(std::mem::replace(&mut self.output, usual).close())
     }
 }

@@ -69,8 +69,11 @@ fn page_or_print(spool: BufWriter<SpooledTempFile>, screen: (usize, usize)) -> i
     }
     let mut file = text.into_file()?;
     file.rewind()?;
-    // R shows colours, X leaves the text on the screen.
-    let status = sh(&pager).env("LESS", first_set_env_var(&["LESS"], "FRX")).stdin(file.try_clone()?).status()?;
+    // R shows colours, X leaves the text on the screen, and P says how to go on.
+    let status = sh(&pager)
+        .env("LESS", first_set_env_var(&["LESS"], "FRXPsSpace shows more, q returns to the prompt"))
+        .stdin(file.try_clone()?)
+        .status()?;
     let is_missing = matches!(status.code(), Some(126 | 127));
     if is_missing { print(file) } else { Ok(()) }
 }

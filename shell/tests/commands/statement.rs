@@ -162,3 +162,13 @@ fn no_copy_is_saved_that_would_end_before_a_prepared_transaction() {
     let ran = pipe(["sql"], &script);
     assert!(ran.code != 0 && ran.err.contains("'g' is prepared") && !copy.exists(), "{ran:?}");
 }
+
+#[test]
+fn the_name_of_a_file_chooses_the_format_of_one_result() {
+    let place = tempfile::tempdir().unwrap();
+    let script = format!(
+        "\\cd {}\nselect array[1, 2] as a \\g a.csv\n\\g a.jsonl\n.mode tsv\n\\g b.csv\n\\! cat a.csv a.jsonl b.csv",
+        place.path().display()
+    );
+    assert_eq!(pipe(["sql"], &script).out, "a\n\"{1,2}\"\n{\"a\":[1,2]}\na\n{1,2}\n");
+}

@@ -59,7 +59,7 @@ pub(super) const COMMANDS: &[MetaCommand] = &[
     meta("\\sf", "FUNCTION[(TYPES)]", "the definition of a function; \\ef edits it"),
     meta("\\ef", "[FUNCTION[(TYPES)]]", ""),
     // The statement.
-    meta("\\g", "[(OPTIONS)] [FILE]", "run it, as in \\g (format=csv) out.csv"),
+    meta("\\g", "[(OPTIONS)] [FILE]", "run it, as in \\g (format=csv) |wc -l"),
     meta("\\gx", "[(OPTIONS)] [FILE]", "run it, and show one value per line"),
     meta("\\gdesc", "", "show its columns and types without running it"),
     meta("\\gset", "[PREFIX]", "run it, and keep its one row in variables"),

@@ -35,7 +35,16 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
             shell.output = chosen;
             done
         }
-        (false, _) => to_file(shell, sql, path(&file)),
+        (false, _) => {
+            to_file(shell, sql, path(&file))?;
+            let is_misnamed = [".csv", ".json", ".jsonl"].iter().any(|extension| file.ends_with(extension));
+            if is_misnamed && options.trim().is_empty() && shell.options.interactive {
+                let hint =
+                    "Add (FORMAT csv, HEADER), or end a query with \\g FILE, which goes by the name of the file.";
+                shell.warn("the file has COPY's text format, with tabs and no header".to_owned(), hint);
+            }
+            Ok(())
+        }
     }
 }
 

@@ -8,6 +8,7 @@ const CALL_WIDTH: usize = 28;
 const INTRODUCTION: &str = "\
 End a statement with ; and press Enter. Tab completes, ^R searches, ^C cancels.
 A file is a table:  SELECT * FROM 'sales.csv';   (also TSV, JSON and .gz)
+To export, end a query with \\g out.csv or \\g out.json in place of the ;
 To see all of a wide result, type \\gx after it, or \\x for all that follow.
 After a mistake:  UNDO LAST TRANSACTION;  or  UNDROP TABLE name;
 ";
