@@ -36,6 +36,10 @@ const HABITS: &[(&str, &str, &str)] = &[
     ("insert or ignore into t values (1)", "DO NOTHING", "insert into t values (1) ON CONFLICT DO NOTHING"),
     ("select id from t where name = \"O'Hara\"", "'O''Hara'", "select id from t where name = 'O''Hara'"),
     ("select `name` from t", "double quotes", ""),
+    ("select t.j.city from t", "t.j ->> 'key'", "select t.j ->> 'key' from t"),
+    ("insert into t (name) values ('a')", "AS IDENTITY", ""),
+    ("copy t to 'out.csv'", "\\g out.csv", ""),
+    ("delete from 'sales.csv'", ".import", ""),
     // The server's own hints are better here.
     ("select \"nmae\" from t", "t.name", ""),
     ("select id as glob, lenght(name) from t", "length", ""),
@@ -55,7 +59,9 @@ fn habits_get_the_right_spelling() {
 }
 
 #[test]
-fn a_foreign_word_far_from_the_error_gets_no_hint() {
+fn a_hint_is_given_only_where_it_fits() {
+    let failed = pipe(["sql"], &format!("{TABLE} update t set \"other\" = 1;"));
+    assert!(failed.err.contains("42703") && !failed.err.contains("single quotes"), "{}", failed.err);
     let failed = pipe(["sql"], "select 1 as glob, 2, 3 3;");
     assert!(failed.err.contains("42601") && !failed.err.contains("LIKE"), "{}", failed.err);
 }
