@@ -44,6 +44,7 @@ fn names_come_from_the_statement_the_catalog_and_the_directory() {
         "SELECT * FROM accounts WH[ERE]",
         "select * from accounts order b[y]",
         "select ow[ner] from accounts",
+        "select happ[ened]",
         "select ~fu[\"Full Name\"] from accounts",
         "select * from ~ord[\"Order Items\"]",
         "select * from ~acnts[accounts]",

@@ -123,6 +123,13 @@ pub(super) fn table_columns(catalog: &Schema, table: &str) -> Vec<String> {
     ))
 }
 
+/// The names of the columns in all tables of users.
+pub(super) fn all_columns(catalog: &Schema) -> Vec<String> {
+    catalog.names(
+        "SELECT DISTINCT attname FROM pg_attribute WHERE attrelid >= 16384 AND attnum > 0 AND NOT attisdropped ORDER BY 1",
+    )
+}
+
 /// The values of a setting that has only a few.
 pub(super) fn setting_values(catalog: &Schema, setting: &str) -> Vec<Candidate> {
     let values = catalog.names(&format!(

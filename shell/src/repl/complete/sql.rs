@@ -1,6 +1,6 @@
 //! The candidates for a place in a statement.
 
-use super::catalog::{Kind, objects, schema_prefixes, setting_values};
+use super::catalog::{Kind, all_columns, objects, schema_prefixes, setting_values};
 use super::files::paths_in_string;
 use super::keywords::{BRANCH_WORDS, CONNECTIVES, KEYWORDS, SUCCESSORS, VERBS, is_keyword};
 use super::scope::{Source, Statement, Word};
@@ -177,6 +177,10 @@ impl Place<'_> {
         if !statement.is(0, "BEGIN START SHOW SET ROLLBACK COMMIT DROP") {
             choice.offer_once_begun(&|typed| words(KEYWORDS, "keyword").into_iter().chain(self.calls(typed)).collect());
             choice.offer_once_begun(&|typed| schema_prefixes(statement.catalog, typed));
+        }
+        // The FROM is yet to be typed. This query is the dearest, so it comes last.
+        if sources.is_empty() && statement.is(0, "SELECT WITH") {
+            choice.offer_once_begun(&|_| columns(&all_columns(statement.catalog)));
         }
     }
 
