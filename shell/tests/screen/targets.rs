@@ -47,7 +47,7 @@ fn open_releases_the_previous_target_unless_it_fails() {
     let mut command = quorate();
     command.current_dir(home.path()).args(["sql", "a", "--keep-going", "--format", "raw"]);
     let ran = Ran::from(command.args(["-e", ".open b/FORMAT", "-e", "TABLE t"]).output().unwrap());
-    assert!(ran.out == "1\n" && ran.err.contains("is no data directory"), "{ran:?}");
+    assert!(ran.out == "1\n" && ran.err.contains("needs a directory"), "{ran:?}");
 }
 
 #[test]

@@ -55,12 +55,14 @@ async fn the_top_statements_leave_out_those_of_the_shell() {
     let (node, listener) = listen("127.0.0.1:0").await;
     node.db().batch("CREATE USER ann SUPERUSER PASSWORD 'x'; CREATE TABLE t (a int)").await.unwrap();
     node.db().batch("SELECT pg_catalog.max(a) AS of_user FROM t").await.unwrap();
-    node.db().batch("SELECT relname AS of_shell FROM pg_catalog.pg_class").await.unwrap();
+    node.db().batch("SELECT relname FROM pg_catalog.pg_class").await.unwrap();
     node.db().batch("SELECT pg_catalog.random() AS of_call").await.unwrap();
     node.db().batch("START TRANSACTION READ ONLY, NOT DEFERRABLE; ABORT WORK").await.unwrap();
     let cookie = log_in(&listener, "role=ann&database=postgres&password=x").await;
     let statements = page(&listener, "/statements", &cookie).await;
-    let listed = ["of_user", "of_call", "of_shell", "deferrable", "abort work"].map(|text| statements.contains(text));
+    // The page also shows its own query, in which these texts do not end an element.
+    let listed = ["of_user from t", "of_call", "pg_catalog.pg_class", "deferrable", "abort work"]
+        .map(|text| statements.contains(&format!("{text}<")));
     assert_eq!(listed, [true, true, false, false, false], "{statements}");
     node.shutdown().await.unwrap();
 }
