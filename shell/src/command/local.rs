@@ -12,7 +12,7 @@ use crate::client::{
 };
 use async_trait::async_trait;
 use quorate::error::Result;
-use quorate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
+use quorate::node::{MemoryBudget, MemoryStorage, Network, Node, NodeOptions, Storage};
 use quorate::server::{Listener, ServerOptions};
 use quorate::session::Gateway;
 use std::collections::BTreeSet;
@@ -41,12 +41,21 @@ pub struct SingleNode {
 impl SingleNode {
     /// Opens a directory, or memory.
     pub async fn open(directory: Option<&Path>) -> Result<SingleNode> {
+        SingleNode::open_within(directory, None).await
+    }
+
+    /// Like [`SingleNode::open`], with a budget in place of the defaults for the machine.
+    pub async fn open_within(directory: Option<&Path>, budget: Option<MemoryBudget>) -> Result<SingleNode> {
         let (options, description) = match directory {
             // The shell's `\cd` changes the meaning of a relative path while the node runs.
             Some(path) => (NodeOptions::directory(std::path::absolute(path)?), format!("directory {}", path.display())),
             None => (NodeOptions::memory(), "in memory".to_owned()),
         };
-        Ok(SingleNode { node: Node::start(options).await?, description })
+        let node = match budget {
+            Some(budget) => Node::start_within(options, budget).await?,
+            None => Node::start(options).await?,
+        };
+        Ok(SingleNode { node, description })
     }
 
     /// Makes everything durable and stops.

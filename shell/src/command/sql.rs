@@ -11,6 +11,7 @@ use crate::exit::{ExitStatus, Failure};
 use crate::render::Format;
 use crate::repl::{DataTarget, ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, history_file, interact};
 use clap::Args;
+use quorate::node::MemoryBudget;
 use quorate::sql::types::Encoding;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,6 +25,8 @@ Examples:
   quorate sql sales.csv -e 'TABLE sales'        on a CSV or JSON file
   quorate sql postgres://root@127.0.0.1:7432/postgres --format csv < a.sql";
 
+/// The memory in which the database of a data file is loaded and scanned, however large the file is.
+const FILE_MEMORY_BYTES: u64 = 512 << 20;
 /// Variables of libpq that make a server the target if none is given.
 const SERVER_ENV_VARS: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
 
@@ -101,7 +104,6 @@ impl SqlArgs {
 
 /// Runs the shell.
 pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
-    let runtime = Arc::new(runtime()?);
     let interactive = context.terminal.stdin && args.execute.is_empty() && args.file.is_empty();
     let address = match args.target.as_deref().filter(|target| !target.is_empty()) {
         Some(target) => TargetAddress::parse_for_shell(target),
@@ -114,6 +116,10 @@ pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
         TargetAddress::Directory(path) => DataTarget::detect(path)?,
         _ => None,
     };
+    // The allocator's options must be set before the runtime starts its threads.
+    let keeping = data.is_some().then(|| crate::allocator::enforce_memory_budget(FILE_MEMORY_BYTES));
+    let runtime = Arc::new(runtime()?);
+    keeping.into_iter().for_each(|keeping| drop(runtime.spawn(keeping)));
     let opened = match &data {
         Some(data) => open_scratch_database(&runtime, data)?,
         None => OpenedTarget::open(&runtime, &address)?,
@@ -136,7 +142,9 @@ pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
 
 /// The database for a data file, which counts as kept nowhere.
 fn open_scratch_database(runtime: &Runtime, data: &DataTarget) -> Result<OpenedTarget, Failure> {
-    let mut opened = OpenedTarget::open(runtime, &TargetAddress::Directory(data.directory().to_owned()))?;
+    // Sorts and joins may still use the machine's memory before they spill.
+    let budget = MemoryBudget::of(FILE_MEMORY_BYTES).with(None, Some(MemoryBudget::of_machine().queries), None);
+    let mut opened = OpenedTarget::open_embedded(runtime, Some(data.directory()), Some(budget))?;
     (opened.directory, opened.is_new, opened.greeting) = (None, false, data.greeting());
     Ok(opened)
 }

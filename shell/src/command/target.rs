@@ -5,6 +5,7 @@ use super::non_empty_env_var;
 use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector, TargetAddress};
 use crate::exit::{ExitStatus, Failure};
 use crate::repl::detect_binary_file;
+use quorate::node::MemoryBudget;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -48,12 +49,12 @@ impl OpenedTarget {
     /// Opens a target. A directory whose node runs is reached through that node.
     pub(super) fn open(runtime: &Runtime, address: &TargetAddress) -> Result<OpenedTarget, Failure> {
         match address {
-            TargetAddress::Memory => OpenedTarget::open_embedded(runtime, None),
+            TargetAddress::Memory => OpenedTarget::open_embedded(runtime, None, None),
             TargetAddress::Url(url) => OpenedTarget::connect_remote(url, &non_empty_env_var),
             TargetAddress::Directory(path) if path.is_file() => Err(not_a_directory_error(path)),
             TargetAddress::Directory(path) => match LocalNode::find(path) {
                 Some(place) => OpenedTarget::connect_to_local_node(&place),
-                None => OpenedTarget::open_embedded(runtime, Some(path)),
+                None => OpenedTarget::open_embedded(runtime, Some(path), None),
             },
         }
     }
@@ -70,7 +71,12 @@ impl OpenedTarget {
         }
     }
 
-    fn open_embedded(runtime: &Runtime, directory: Option<&Path>) -> Result<OpenedTarget, Failure> {
+    /// Starts a node in this process.
+    pub(super) fn open_embedded(
+        runtime: &Runtime,
+        directory: Option<&Path>,
+        budget: Option<MemoryBudget>,
+    ) -> Result<OpenedTarget, Failure> {
         let is_new = directory.is_some_and(|path| !path.join("FORMAT").exists());
         let greeting = match directory {
             None => "data is in memory and is lost on exit".to_owned(),
@@ -78,7 +84,7 @@ impl OpenedTarget {
             Some(path) => format!("data is kept in {}", path.display()),
         };
         let alone = runtime
-            .block_on(SingleNode::open(directory))
+            .block_on(SingleNode::open_within(directory, budget))
             .map_err(|error| with_typed_path(Failure::from_start_error(&error), directory))?;
         let alone = Arc::new(alone);
         let connector = Arc::new(LocalConnector::new(alone.clone()));
