@@ -30,7 +30,7 @@ enum Loss {
     Other(String),
 }
 
-/// What can be known of a table without running any user's code.
+/// The size of a table. That of a view or a table with policies is unknown, since a count would run its owner's code.
 enum TableSize {
     /// It does not exist, so the statement fails or does nothing to it.
     Missing,

@@ -106,7 +106,7 @@ fn completion_leaves_transactions_as_they_are() {
         "333",
     );
 
-    // Its own tables are seen, and a query of completion that fails does not fail it.
+    // Completion sees the transaction's new tables, and a failed query of completion leaves the transaction open.
     completes(&mut terminal, "select ne[west] from fresh");
     completes(&mut terminal, "select cou[nt(] from a.b.c.d");
     run(

@@ -1,4 +1,4 @@
-//! What a person sees on a terminal, and the settings and targets behind it.
+//! The shell on a terminal: fitted results, completion, display settings and targets.
 
 mod completion;
 mod fit;

@@ -34,7 +34,7 @@ impl Terminal {
         self.0.stdin.as_mut().unwrap().write_all(keys.as_bytes()).unwrap();
     }
 
-    /// Waits for a text, and returns all that was printed up to its end.
+    /// Waits for a text, and returns all that was printed up to its end. The test fails if the text does not come.
     pub fn until(&mut self, text: &str) -> String {
         let (mut seen, mut byte) = (Vec::new(), [0]);
         while !seen.ends_with(text.as_bytes()) {

@@ -32,7 +32,7 @@ pub(super) struct Word<'a> {
 
 /// A table, subquery or function in a statement.
 pub(super) struct Source {
-    /// Its alias, or else its own name.
+    /// The alias, or else the name of the table, file or function.
     pub name: String,
     pub columns: Vec<String>,
 }
