@@ -90,7 +90,10 @@ pub(super) fn fit_columns(demands: &[Demand], most: usize, fit: Fit) -> Option<(
     // Leave out columns. One column of `…` stands for them.
     let (mut hidden, mut room) = (0..0, most);
     if grid_width(&widths) > most {
-        room = most.checked_sub(1 + COLUMN_OVERHEAD).filter(|_| fit == Fit::Cut)?;
+        if fit != Fit::Cut {
+            return None;
+        }
+        room = most.checked_sub(1 + COLUMN_OVERHEAD)?;
         hidden = middle_columns(&widths, room);
         widths.drain(hidden.clone());
     }

@@ -127,7 +127,10 @@ fn costliest_step(lines: &[String]) -> Option<(usize, String)> {
         steps.push((at, total));
     }
     let sum: f64 = steps.iter().map(|(_, own)| own.max(0.0)).sum();
-    let (at, own) = steps.iter().max_by(|a, b| a.1.total_cmp(&b.1)).filter(|_| steps.len() > 1 && sum > 0.0)?;
+    if steps.len() < 2 || sum <= 0.0 {
+        return None;
+    }
+    let (at, own) = steps.iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
     let percent = 100.0 * own / sum;
     let mark = match is_timed {
         true => format!("◀ slowest step: {own:.3} ms, {percent:.0}%"),

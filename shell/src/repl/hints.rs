@@ -141,15 +141,21 @@ fn table_hint(error: &SqlError, sql: &str) -> Option<String> {
 
 /// The hint for an unknown column that is written as a string or a name is elsewhere. A similar column is the better guess.
 fn quoting_hint(error: &SqlError, sql: &str) -> Option<String> {
-    let (start, _) = error.span.filter(|_| error.hint.is_none())?;
+    if error.hint.is_some() {
+        return None;
+    }
+    let (start, _) = error.span?;
     let rest = sql.get(start..)?;
     let mut tokens = tokenize(rest);
     let blamed = tokens.next()?.text(rest);
     if blamed == "`" || sql[..start].ends_with('`') {
         return Some("Write a name without quotes, or in double quotes.".to_owned());
     }
-    let is_qualifier = tokens.next().is_some_and(|next| next.is(rest, &["."]));
-    let text = blamed.strip_prefix('"')?.strip_suffix('"').filter(|_| !is_qualifier)?.replace("\"\"", "\"");
+    // A name before a point is that of a table.
+    if tokens.next().is_some_and(|next| next.is(rest, &["."])) {
+        return None;
+    }
+    let text = blamed.strip_prefix('"')?.strip_suffix('"')?.replace("\"\"", "\"");
     Some(format!("Double quotes enclose a name. A string has single quotes: {}.", literal(&text)))
 }
 

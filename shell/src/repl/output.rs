@@ -137,7 +137,8 @@ impl Shell {
     ) -> Result<(), SqlError> {
         let Some(next) = self.next_output.take() else { return work(self) };
         self.flush();
-        let format = next.format_by_extension().filter(|_| self.settings.format == aligned_format(self.terminal));
+        let format =
+            if self.settings.format == aligned_format(self.terminal) { next.format_by_extension() } else { None };
         let usual = std::mem::replace(&mut self.output, next);
         let settings = self.settings.clone();
         self.settings.timing = false;

@@ -67,7 +67,8 @@ pub(super) struct FieldsBuilder {
 
 impl FieldsBuilder {
     pub fn new(line: &[u8], encoding: Encoding) -> FieldsBuilder {
-        let (bytes, fields) = (Vec::with_capacity(line.len() + 1), Vec::with_capacity(TYPICAL_FIELDS));
+        let bytes = Vec::with_capacity(line.len() + 1);
+        let fields = Vec::with_capacity(TYPICAL_FIELDS);
         FieldsBuilder { bytes, start: 0, fields, encoding }
     }
 

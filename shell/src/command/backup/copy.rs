@@ -25,7 +25,8 @@ impl CopySource<'_> {
     /// Adds a backup to the store in `directory`, and returns a report.
     pub(in crate::command) fn back_up(&self, directory: &Path) -> Result<String, Failure> {
         let rows = with_cleanup_on_failure(&TargetAddress::Directory(directory.into()), || self.run_backup(directory))?;
-        let (kind, directory) = (first_row_field(&rows, "kind"), directory.display());
+        let kind = first_row_field(&rows, "kind");
+        let directory = directory.display();
         Ok(format!("The {kind} backup is in {directory}. To restore it: quorate restore {directory} DIR"))
     }
 

@@ -32,7 +32,8 @@ impl ShellTarget {
 
     fn copy(&self, work: &dyn Fn(&CopySource<'_>) -> Result<String, Failure>) -> Result<String, SqlError> {
         let present = self.present();
-        let (connector, is_remote) = (present.connector.as_ref(), present.is_remote);
+        let connector = present.connector.as_ref();
+        let is_remote = present.is_remote;
         work(&CopySource { context: &self.context, runtime: &self.runtime, connector, is_remote })
             .map_err(to_shell_error)
     }

@@ -178,12 +178,12 @@ impl<'a> Statement<'a> {
 
     /// The columns of the common table expression or the table that the words from `first` to `last` name.
     fn columns_of_name(&self, first: usize, last: usize) -> Vec<String> {
-        match self.common_table_named(last).filter(|_| first == last) {
-            Some(definition) => self.common_table_columns(definition),
-            None => {
-                table_columns(self.catalog, &self.words[first..=last].iter().map(|word| word.text).collect::<String>())
-            }
+        if first == last
+            && let Some(definition) = self.common_table_named(last)
+        {
+            return self.common_table_columns(definition);
         }
+        table_columns(self.catalog, &self.words[first..=last].iter().map(|word| word.text).collect::<String>())
     }
 
     /// Replaces the first columns by the names in the parenthesis at `open`, if there is one.

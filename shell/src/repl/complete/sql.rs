@@ -37,7 +37,8 @@ impl Place<'_> {
     }
 
     fn offer(&self, choice: &mut Choice<'_>) {
-        let (statement, kind) = (&self.statement, self.expected_kind());
+        let statement = &self.statement;
+        let kind = self.expected_kind();
         if choice.typed.starts_with('\'') {
             if kind == Some(Kind::Table) {
                 choice.offer(&|typed| paths_in_string(typed));
@@ -70,7 +71,8 @@ impl Place<'_> {
 
     /// The kind of object that the words before the place ask for.
     fn expected_kind(&self) -> Option<Kind> {
-        let (statement, at) = (&self.statement, self.at);
+        let statement = &self.statement;
+        let at = self.at;
         let level = statement.levels(at).into_iter().next()?;
         let is_cast = self.follows(1, ":") && self.follows(2, ":")
             || self.follows(1, "AS") && statement.follows(level.start, 2, "CAST");
@@ -95,7 +97,8 @@ impl Place<'_> {
 
     /// The kind of object that a definition asks for.
     fn kind_in_ddl(&self) -> Option<Kind> {
-        let (statement, at) = (&self.statement, self.at);
+        let statement = &self.statement;
+        let at = self.at;
         let is_query = (0..at).any(|word| statement.is(word, "SELECT WHERE")) && !statement.is(0, "GRANT REVOKE");
         if is_query || !statement.is(0, "CREATE ALTER DROP GRANT REVOKE COMMENT REFRESH") {
             return None;
@@ -131,7 +134,8 @@ impl Place<'_> {
     }
 
     fn offer_objects(&self, choice: &mut Choice<'_>, kind: Kind) {
-        let (statement, qualifier) = (&self.statement, self.qualifier.as_deref());
+        let statement = &self.statement;
+        let qualifier = self.qualifier.as_deref();
         if kind == Kind::Setting {
             // The dot is part of the name of a setting.
             let prefix = qualifier.map(|group| format!("{group}.")).unwrap_or_default();
