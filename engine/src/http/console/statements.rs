@@ -8,12 +8,15 @@ use maud::{Markup, html};
 
 /// Leaves out the shell's own statements. Its queries name `pg_catalog` and read only system tables; the others have spellings
 /// that users do not write. `pg_stat_statements` itself lists them all.
-const TOP_STATEMENTS_SQL: &str = r"SELECT queryid, datname, query, calls, total_exec_time, mean_exec_time, p99_exec_time, rows, retries, errors, lock_wait_time
+const TOP_STATEMENTS_SQL: &str = r"SELECT queryid, datname, query, calls, total_exec_time, mean_exec_time,
+p99_exec_time, rows, retries, errors, lock_wait_time
 FROM pg_stat_statements JOIN pg_database ON oid = dbid
 WHERE queryid IS NOT NULL AND ($1::text = '' OR $1::text = ANY (relids::text[]))
 AND NOT (query ~ 'pg_catalog\.' AND cardinality(relids) > 0 AND 16384 > ALL (relids::int8[]))
-AND query !~ '^abort work$|^start transaction read only, not deferrable$|^(savepoint|release|rollback to) (savepoint )?quorate_'
-AND query !~ '^(show datestyle|show role|set transaction read write)$|^select pg_catalog\.(to_regclass|count.* as counted$)|::pg_catalog\.text as last$'
+AND query !~ '^abort work$|^start transaction read only, not deferrable$'
+AND query !~ '^(savepoint|release|rollback to) (savepoint )?quorate_'
+AND query !~ '^(show datestyle|show role|set transaction read write)$'
+AND query !~ '^select pg_catalog\.(to_regclass|count.* as counted$)|::pg_catalog\.text as last$'
 ORDER BY total_exec_time DESC LIMIT 25";
 const SLOW_STATEMENTS_SQL: &str = "SELECT * FROM quorate.slow_statements ORDER BY time DESC LIMIT 10";
 const TABLES_SQL: &str = "SELECT *, pg_total_relation_size(relid) AS bytes

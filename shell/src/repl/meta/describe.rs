@@ -14,7 +14,8 @@ const RELKIND_NAME_SQL: &str = "CASE c.relkind WHEN 'r' THEN 'table' WHEN 'p' TH
 
 /// The size of the relation `c`, which the server takes from its storage without a scan. That of a partitioned table or
 /// index is the sum over its partitions.
-pub(super) const SIZE_SQL: &str = "coalesce(pg_size_pretty(CASE WHEN c.relkind IN ('r', 'm', 'i') THEN pg_table_size(c.oid) \
+pub(super) const SIZE_SQL: &str = "coalesce(pg_size_pretty(CASE \
+    WHEN c.relkind IN ('r', 'm', 'i') THEN pg_table_size(c.oid) \
     WHEN c.relkind IN ('p', 'I') THEN (SELECT sum(pg_table_size(relid))::int8 FROM pg_partition_tree(c.oid)) END), '')";
 
 /// The request for a list, as in `\dtS+ shop.order*`.
