@@ -16,7 +16,7 @@ from servers import HELPERS, NEAREST, Bench, Server, Took, medians
 RECALL = 0.95
 EFFORTS = [10, 15, 20, 30, 40, 60, 80, 120, 200, 400]
 DEFAULT_EFFORT = 40
-TURNS = 3
+TURNS = 7
 FILTERED_QUERIES = 100
 CREATE_INDEX = "CREATE INDEX nearest ON items USING hnsw (embedding vector_cosine_ops)"
 # Rows of one transaction, while a table is filled or its rows are replaced.
