@@ -7,6 +7,7 @@ use crate::session::{Gateway, Session, StartupParams};
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::sync::{Arc, Weak};
+use tokio_util::sync::CancellationToken;
 
 /// Maximum number of idle connections that are kept.
 const MAX_IDLE_CONNECTIONS: usize = 64;
@@ -14,8 +15,10 @@ const MAX_IDLE_CONNECTIONS: usize = 64;
 /// The state that all clones of a [`super::Database`] share.
 pub(super) struct ConnectionPool {
     pub(super) runtime: Runtime,
-    user: String,
-    database: String,
+    /// The role, database and settings of every session.
+    pub(super) params: StartupParams,
+    /// Cancelled when this handle closes, or the one that it came from.
+    pub(super) closed: CancellationToken,
     /// Held for moments only.
     state: Mutex<PoolState>,
 }
@@ -40,7 +43,9 @@ impl ConnectionPool {
         let runtime = gateway.runtime.clone();
         let (host, node) = (Some(node.clone()), owned.then(|| node.clone()));
         let state = Mutex::new(PoolState { gateway: Some(gateway), node, host, ..PoolState::default() });
-        ConnectionPool { runtime, user, database, state }
+        let settings = vec![("application_name".to_owned(), "quorate".to_owned())];
+        let params = StartupParams { user, database, settings, process_id: 0 };
+        ConnectionPool { runtime, params, closed: CancellationToken::new(), state }
     }
 
     /// A pool for another role on the same node, which it does not own.
@@ -48,8 +53,8 @@ impl ConnectionPool {
         let mut state = self.state.lock();
         let pool = Arc::new(ConnectionPool {
             runtime: self.runtime.clone(),
-            user,
-            database: self.database.clone(),
+            params: StartupParams { user, ..self.params.clone() },
+            closed: self.closed.child_token(),
             state: Mutex::new(PoolState {
                 gateway: state.gateway.clone(),
                 host: state.host.clone(),
@@ -73,13 +78,7 @@ impl ConnectionPool {
     #[crate::boxed]
     async fn connect(&self) -> Result<Arc<Connection>> {
         let gateway = self.gateway()?;
-        let params = StartupParams {
-            user: self.user.clone(),
-            database: self.database.clone(),
-            settings: vec![("application_name".to_owned(), "quorate".to_owned())],
-            process_id: 0,
-        };
-        let mut session = Session::new(gateway.clone(), params);
+        let mut session = Session::new(gateway.clone(), self.params.clone());
         session.start().await?;
         Ok(Arc::new(Connection::new(session, gateway)))
     }
@@ -103,6 +102,7 @@ impl ConnectionPool {
     /// Drops all connections, and stops the node if the database owns it. A second call does nothing.
     #[crate::boxed]
     pub(super) async fn close(&self) -> Result<()> {
+        self.closed.cancel();
         let (node, gateway, idle, of_roles) = {
             let mut state = self.state.lock();
             let of_roles = std::mem::take(&mut state.of_roles);

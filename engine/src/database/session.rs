@@ -48,7 +48,7 @@ impl Session {
         Ok(self.connection.lock().await?.inbox())
     }
 
-    async fn begin_call(&self) -> Result<ConnectionCall> {
+    pub(super) async fn begin_call(&self) -> Result<ConnectionCall> {
         Ok(ConnectionCall { connection: self.connection.clone(), home: None, in_transaction: false })
     }
 }

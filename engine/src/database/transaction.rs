@@ -137,7 +137,7 @@ impl Transaction {
         }
     }
 
-    async fn begin_call(&self) -> Result<ConnectionCall> {
+    pub(super) async fn begin_call(&self) -> Result<ConnectionCall> {
         Ok(ConnectionCall { connection: self.call.connection.clone(), home: None, in_transaction: true })
     }
 }
