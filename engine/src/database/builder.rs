@@ -1,9 +1,12 @@
 //! The builder that opens a database.
 
+use super::call::ConnectionCall;
 use super::handle::Database;
-use crate::error::Result;
-use crate::node::MemoryBudget;
-use crate::node::{Node, NodeOptions};
+use super::pool::default_params;
+use crate::error::{Error, Result, SqlState};
+use crate::node::{MemoryBudget, Node, NodeOptions, OwnRuntime};
+use crate::session::StartupParams;
+use quorate_types::identifier::quote_ident;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -18,13 +21,12 @@ pub struct Builder {
     query_memory: Option<u64>,
     query_disk: Option<u64>,
     holds_version: bool,
-    user: String,
-    database: String,
+    has_own_threads: bool,
+    params: StartupParams,
 }
 
 impl Default for Builder {
     fn default() -> Builder {
-        let (user, database) = ("root".to_owned(), "postgres".to_owned());
         Builder {
             directory: None,
             max_memory: None,
@@ -34,8 +36,8 @@ impl Default for Builder {
             query_memory: None,
             query_disk: None,
             holds_version: false,
-            user,
-            database,
+            has_own_threads: false,
+            params: default_params(),
         }
     }
 }
@@ -96,14 +98,32 @@ impl Builder {
 
     /// The role that statements run as; `root` by default.
     #[must_use]
-    pub fn user(self, user: impl Into<String>) -> Builder {
-        Builder { user: user.into(), ..self }
+    pub fn user(mut self, user: impl Into<String>) -> Builder {
+        self.params.user = user.into();
+        self
     }
 
-    /// The SQL database that statements run in; `postgres` by default.
+    /// The SQL database that statements run in, which must exist; `postgres` by default. See also
+    /// [`Database::in_database`].
     #[must_use]
-    pub fn database(self, database: impl Into<String>) -> Builder {
-        Builder { database: database.into(), ..self }
+    pub fn database(mut self, database: impl Into<String>) -> Builder {
+        self.params.database = database.into();
+        self
+    }
+
+    /// A setting for every session of the handle, and of the handles that come from it, such as
+    /// `setting("statement_timeout", "5s")`. It overrides `ALTER ROLE ... SET`, and `RESET` returns to it.
+    #[must_use]
+    pub fn setting(mut self, name: impl Into<String>, value: impl Into<String>) -> Builder {
+        self.params.settings.push((name.into(), value.into()));
+        self
+    }
+
+    /// Runs the database's background work on threads of its own, so that it outlives the tokio runtime that opens it. A
+    /// database in a `static` that several `#[tokio::test]`s share needs that; see [`Database::temporary_copy`].
+    #[must_use]
+    pub fn own_threads(self) -> Builder {
+        Builder { has_own_threads: true, ..self }
     }
 
     /// Opens the database for a program without `async`.
@@ -118,9 +138,23 @@ impl Builder {
     /// Opens the database.
     ///
     /// # Errors
-    /// As [`Database::open`].
+    /// As [`Database::open`]; the SQL database does not exist (3D000), or a setting is refused.
     #[crate::boxed]
     pub async fn open(self) -> Result<Database> {
+        if !self.has_own_threads {
+            return self.open_in_this_runtime().await;
+        }
+        let threads = OwnRuntime::start()?;
+        let opening = threads.handle.clone().spawn(async move {
+            let db = self.open_in_this_runtime().await?;
+            db.pool.host_node()?.keep_runtime(threads);
+            Ok(db)
+        });
+        opening.await.map_err(|error| Error::internal(format!("opening the database failed: {error}")))?
+    }
+
+    #[crate::boxed]
+    pub(super) async fn open_in_this_runtime(self) -> Result<Database> {
         let mut options = match self.directory {
             Some(path) => NodeOptions::directory(path),
             None => NodeOptions::memory(),
@@ -132,6 +166,31 @@ impl Builder {
         if let Some(bytes) = self.query_disk {
             node.limit_query_disk(bytes);
         }
-        Ok(Database::on_node(&node, true, self.user, self.database))
+        let db = Database::on_node(&node, true, self.params);
+        drop(node);
+        if let Err(error) = check_params(&db).await {
+            db.close().await?;
+            return Err(error);
+        }
+        Ok(db)
+    }
+}
+
+/// Tries the database and the settings of a new handle, unless they are the defaults.
+async fn check_params(db: &Database) -> Result<()> {
+    let params = &db.pool.params;
+    let defaults = default_params();
+    let has_settings = params.settings != defaults.settings;
+    if params.database == defaults.database && !has_settings {
+        return Ok(());
+    }
+    match db.begin_call().await.map(ConnectionCall::end) {
+        Err(error) if error.is(SqlState::INVALID_CATALOG_NAME) => Err(error.with_hint(format!(
+            "Open without Builder::database, run CREATE DATABASE {}, and call Database::in_database.",
+            quote_ident(&params.database)
+        ))),
+        Err(error) if has_settings => Err(error),
+        // The program may still create the role, or grant it rights, through the node.
+        _ => Ok(()),
     }
 }

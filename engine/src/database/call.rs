@@ -5,18 +5,17 @@
 //! [`Transaction`]: super::Transaction
 //! [`Session`]: super::Session
 
-use super::connection::{Connection, ConnectionState};
+use super::connection::{Connection, ConnectionGuard, ConnectionState};
 use super::from_row::FromRow;
+use super::named::NumberedSql;
 use super::outcome::StatementOutcome;
 use super::params::Params;
 use super::pool::ConnectionPool;
 use super::rows::Rows;
-use super::statement::StatementSource;
+use super::statement::{Statement, StatementSource};
 use crate::error::{Error, Result, SqlState};
 use crate::session::TransactionStatus;
-use std::pin::pin;
 use std::sync::Arc;
-use tokio::sync::MutexGuard;
 
 /// One use of a connection.
 pub(super) struct ConnectionCall {
@@ -29,7 +28,7 @@ pub(super) struct ConnectionCall {
 
 impl ConnectionCall {
     /// Waits for the connection, to run a text on it.
-    pub(super) async fn lock(&self, sql: &str) -> Result<MutexGuard<'_, ConnectionState>> {
+    pub(super) async fn lock(&self, sql: &str) -> Result<ConnectionGuard<'_>> {
         let inner = self.connection.lock().await?;
         if self.in_transaction && inner.status() == TransactionStatus::Idle && !begins_block(sql) {
             return Err(transaction_ended_error());
@@ -46,35 +45,35 @@ impl ConnectionCall {
     ) -> Result<T> {
         let mut buffers = self.connection.buffers(params);
         let mut inner = self.lock(source.sql).await?;
-        let ran =
-            inner.run(&self.connection.watch, source, &mut buffers).await.and_then(|()| self.check_pooled(&inner));
+        let ran = inner.run(source, &mut buffers).await;
+        if ran.is_ok() && self.home.is_some() {
+            check_pooled(&inner)?;
+        }
+        // This saves the second lock that `end` would take.
+        let is_reusable = self.home.is_some() && inner.recycle();
         drop(inner);
         let result = ran.and_then(|()| read(&mut buffers.outcome));
         self.connection.recycle_buffers(buffers);
-        self.end();
+        if is_reusable && let Some(pool) = self.home {
+            pool.keep_idle(self.connection);
+        }
         result
     }
 
-    /// Refuses statements that change their session on a pooled connection, since the next call may get another connection.
-    fn check_pooled(&self, inner: &ConnectionState) -> Result<()> {
-        if self.home.is_some() && inner.status() != TransactionStatus::Idle {
-            return Err(open_block_error());
-        }
-        if self.home.is_some() && inner.has_session_changes() {
-            let hint = "Use Database::session, whose calls share one session.";
-            return Err(Error::unsupported(
-                "this statement changes a session, and calls on a database share none",
-                hint,
-            ));
-        }
-        Ok(())
+    /// Parses and analyses a statement.
+    #[crate::boxed]
+    pub(super) async fn prepare(self, sql: &str) -> Result<Statement> {
+        let numbered = NumberedSql::of(sql);
+        let prepared = self.connection.lock().await?.prepare(&numbered.sql).await;
+        self.end();
+        prepared.map(|prepared| Statement::new(sql, prepared))
     }
 
     /// Runs a text with any number of statements.
     #[crate::boxed]
     pub(super) async fn run_batch(self, sql: &str) -> Result<()> {
         let mut inner = self.lock(sql).await?;
-        let outcome = self.connection.watch.run(pin!(inner.run_batch(sql))).await;
+        let outcome = inner.run_batch(sql).await;
         let open = self.home.is_some() && inner.status() != TransactionStatus::Idle;
         drop(inner);
         self.end();
@@ -85,7 +84,7 @@ impl ConnectionCall {
     pub(super) async fn stream<T: FromRow>(self, source: StatementSource<'_>, params: impl Params) -> Result<Rows<T>> {
         let mut buffers = self.connection.buffers(params);
         let mut inner = self.lock(source.sql).await?;
-        let started = inner.start(&self.connection.watch, source, &mut buffers.arguments).await;
+        let started = inner.start(source, &mut buffers.arguments).await;
         let context = started.as_ref().ok().and_then(|execution| inner.text_context(execution));
         drop(inner);
         self.connection.recycle_buffers(buffers);
@@ -98,12 +97,27 @@ impl ConnectionCall {
         }
     }
 
-    /// Ends the call, and returns a pooled connection to its pool.
+    /// Ends the call, and returns a pooled connection to its pool, unless it is unclean or rows still use it.
     pub(super) fn end(self) {
-        if let Some(pool) = self.home {
-            pool.return_connection(self.connection);
+        if let Some(pool) = self.home
+            && Arc::strong_count(&self.connection) == 1
+            && self.connection.lock_now().is_some_and(|mut inner| inner.recycle())
+        {
+            pool.keep_idle(self.connection);
         }
     }
+}
+
+/// Refuses statements that change their session on a pooled connection, since the next call may get another connection.
+fn check_pooled(inner: &ConnectionState) -> Result<()> {
+    if inner.status() != TransactionStatus::Idle {
+        return Err(open_block_error());
+    }
+    if inner.has_session_changes() {
+        let hint = "Use Database::session, whose calls share one session, or Builder::setting for all sessions.";
+        return Err(Error::unsupported("this statement changes a session, and calls on a database share none", hint));
+    }
+    Ok(())
 }
 
 /// The error for a call after an SQL COMMIT or ROLLBACK has ended the transaction: the call would run outside of it.
@@ -167,7 +181,8 @@ macro_rules! statement_methods {
                 self.begin_call().await?.run(StatementSource::of(&sql), params, StatementOutcome::optional).await
             }
 
-            /// Runs a text of several statements, without parameters, as one transaction unless it says otherwise.
+            /// Runs a text of several statements, without parameters, as one transaction unless it says otherwise. On a
+            /// [`Database`](crate::Database), a `SET` or a temporary table lasts only to the end of the text.
             ///
             /// # Errors
             /// The first statement that failed; nothing of its transaction happened.
@@ -182,11 +197,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The statement is invalid.
             pub async fn prepare(&self, sql: &str) -> Result<Statement> {
-                let call = self.begin_call().await?;
-                let numbered = super::named::NumberedSql::of(sql);
-                let prepared = call.connection.lock().await?.prepare(&numbered.sql).await;
-                call.end();
-                prepared.map(|prepared| Statement::new(sql, prepared))
+                self.begin_call().await?.prepare(sql).await
             }
 
             /// Runs `COPY ... FROM STDIN` on what `data` yields, such as a `&[u8]` or a `tokio::fs::File`, and returns the

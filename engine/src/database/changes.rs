@@ -237,12 +237,17 @@ impl Changes {
     }
 
     async fn read(&mut self) -> Result<Option<Commit>> {
-        let Some(reading) = &mut self.reading else { return Ok(None) };
-        let (read, upto) = (reading.next().await, reading.upto);
+        // If the future is dropped, the reader goes with it, and the next one begins at `position`.
+        let Some(mut reading) = self.reading.take() else { return Ok(None) };
+        let read = reading.next().await;
         match &read {
-            Ok(Some(commit)) => (self.position, self.is_pending) = (commit.id, true),
-            Ok(None) => (self.position, self.reading) = (upto, None),
-            Err(_) => self.reading = None,
+            Ok(Some(commit)) => {
+                self.position = commit.id;
+                self.is_pending = true;
+                self.reading = Some(reading);
+            }
+            Ok(None) => self.position = reading.upto,
+            Err(_) => {}
         }
         read
     }

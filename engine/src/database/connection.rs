@@ -1,45 +1,58 @@
 //! A connection: a session with the statements that it has prepared.
 //!
-//! ```text
-//!  lock ─► busy = true ─► statement ─► busy = false ─► unlock        a future dropped in between leaves busy = true
-//! ```
-//! Invariant: while `busy` is set and the lock is free, a call was cancelled halfway, and the connection runs nothing more.
+//! | file | job |
+//! |---|---|
+//! | `guard.rs` | a call's turn on the connection, and its clean-up if the call is dropped |
+//! | `steps.rs` | prepares, starts and fetches statements in such a turn |
+//! | `copy.rs` | COPY |
+//! | `statement_cache.rs` | the prepared statements |
+//!
+//! Invariant: while the lock is free, the session is between statements, or has ended.
 //! Invariant: the caller's conversions of parameters and rows run outside of the lock, so they may make calls of their own.
 
 mod copy;
+mod guard;
 mod statement_cache;
+mod steps;
 
-use super::named::NumberedSql;
+pub(super) use guard::ConnectionGuard;
+
+use super::fixtures::CopyLease;
 use super::nested::NestedCallDetector;
-use super::outcome::{FetchedRows, StatementOutcome};
-use super::params::{self, Arguments, Params};
+use super::outcome::StatementOutcome;
+use super::params::{Arguments, Params};
+use super::pool::database_closed_error;
 use super::row::TextContext;
-use super::statement::StatementSource;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{
-    CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Gateway, Notice, Prepared,
-    ResultSink, Session, StartedStatement, TransactionStatus, failed_transaction_error,
+    CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, Execution, Gateway, LoginFacts, Notice, ResultSink,
+    Session, StartupParams, TransactionStatus, failed_transaction_error,
 };
-use crate::sql::types::{Type, TypeContext, Value};
+use crate::sql::types::{Type, TypeContext};
 use async_trait::async_trait;
-use futures::future::{Either, ready};
-use statement_cache::{CachedStatement, StatementCache, type_hint};
-use std::pin::Pin;
+use quorate_net::runtime::Runtime;
+use statement_cache::StatementCache;
 use std::sync::Arc;
-use tokio::sync::{Mutex, MutexGuard};
+use std::sync::atomic::{AtomicU64, Ordering};
+use tokio::sync::Mutex;
+use tokio_util::sync::CancellationToken;
 
 /// Notices of batches that a session keeps until they are asked for; older ones are dropped.
 const MAX_BUFFERED_NOTICES: usize = 10_000;
 
 /// A session that calls take turns on.
 pub(super) struct Connection {
-    /// Held while a statement runs or a batch of rows is fetched.
-    inner: Mutex<ConnectionState>,
-    /// Executions whose rows were dropped; closed by the next call. Held for moments only.
-    abandoned: parking_lot::Mutex<Vec<Execution>>,
+    /// `None` once the session has ended. Held while a statement runs or a batch of rows is fetched.
+    inner: Arc<Mutex<Option<Box<ConnectionState>>>>,
     /// The emptied buffers of an earlier call. Held for moments only.
     spare: parking_lot::Mutex<Option<Box<CallBuffers>>>,
     cancel: CancelHandle,
+    runtime: Runtime,
+    /// Cancelled when the connection's handle closes.
+    pub(super) closed: CancellationToken,
+    login: LoginFacts,
+    /// The newest version of the catalog that is known to agree with `login`.
+    login_version: AtomicU64,
     pub(super) watch: NestedCallDetector,
 }
 
@@ -53,15 +66,17 @@ pub(super) struct CallBuffers {
 pub(super) struct ConnectionState {
     session: Session,
     statements: StatementCache,
-    /// The statement that runs, or ran last.
-    current: Option<Arc<CachedStatement>>,
     /// The notices that batches have taken from the session.
     notices: Vec<Notice>,
+    /// Whether a statement has begun and not ended.
     busy: bool,
     /// Whether the session has state that outlives its transaction, which the next user of a pooled connection must not see.
     touched: bool,
     /// The reason why the transaction block cannot commit, or was rolled back; `None` while it can commit.
     failure: Option<Box<BlockFailure>>,
+    closed: CancellationToken,
+    /// Keeps the session's database, if that is a temporary copy.
+    _copy: Option<Arc<CopyLease>>,
 }
 
 /// An error that a later COMMIT reports.
@@ -89,21 +104,70 @@ impl BlockFailure {
 }
 
 impl Connection {
-    pub(super) fn new(session: Session, gateway: Arc<Gateway>) -> Connection {
-        Connection {
-            watch: NestedCallDetector::new(gateway, session.process_id(), session.cancel_handle()),
+    /// Starts a session.
+    pub(super) async fn open(
+        gateway: Arc<Gateway>,
+        params: StartupParams,
+        closed: CancellationToken,
+        copy: Option<Arc<CopyLease>>,
+    ) -> Result<Connection> {
+        let mut session = Session::new(gateway.clone(), params);
+        let (login, version) = session.log_in().await?;
+        Ok(Connection {
+            watch: NestedCallDetector::new(&gateway, session.process_id(), session.cancel_handle()),
             cancel: session.cancel_handle(),
-            inner: Mutex::new(ConnectionState {
+            runtime: gateway.runtime.clone(),
+            closed: closed.clone(),
+            login,
+            login_version: AtomicU64::new(version),
+            spare: parking_lot::Mutex::default(),
+            inner: Arc::new(Mutex::new(Some(Box::new(ConnectionState {
                 session,
                 statements: StatementCache::default(),
-                current: None,
                 notices: Vec::new(),
                 busy: false,
                 touched: false,
                 failure: None,
-            }),
-            abandoned: parking_lot::Mutex::default(),
-            spare: parking_lot::Mutex::default(),
+                closed,
+                _copy: copy,
+            })))),
+        })
+    }
+
+    /// Whether it is known that a new session would start as this one did.
+    pub(super) fn is_up_to_date(&self, gateway: &Gateway) -> bool {
+        let newest = gateway.catalog.latest_version().max(gateway.client.last_broadcast_catalog_id().0);
+        self.login_version.load(Ordering::Relaxed) >= newest && !self.cancel.is_expelled()
+    }
+
+    /// Like `is_up_to_date`, but finds it out in the catalog.
+    pub(super) async fn check_login(&self, gateway: &Gateway, params: &StartupParams) -> bool {
+        let announced = gateway.client.last_broadcast_catalog_id().0;
+        let view = match gateway.catalog.latest() {
+            Some(view) if view.version() >= announced => Ok(view),
+            _ => gateway.current_catalog().await,
+        };
+        let Ok(view) = view else { return false };
+        self.login_version.store(view.version(), Ordering::Relaxed);
+        !self.cancel.is_expelled() && LoginFacts::look_up(&view, params).as_ref() == Some(&self.login)
+    }
+
+    /// Whether the closing of the handle has reached the connection. It takes no lock unless the session must end.
+    pub(super) fn is_closed(&self) -> bool {
+        self.cancel.is_expelled() && self.closed.is_cancelled()
+    }
+
+    /// Cancels the running statement, and returns a future that ends the session after it.
+    pub(super) fn end(&self) -> impl Future<Output = ()> + use<> {
+        self.cancel.end_session();
+        self.cancel.cancel_and_hold();
+        let inner = self.inner.clone();
+        async move {
+            // The lock is kept, so that a second caller waits for the same end.
+            let mut slot = inner.lock().await;
+            if let Some(mut state) = slot.take() {
+                state.session.end().await;
+            }
         }
     }
 
@@ -122,55 +186,14 @@ impl Connection {
         *self.spare.lock() = Some(buffers);
     }
 
-    /// Waits for the connection.
-    pub(super) async fn lock(&self) -> Result<MutexGuard<'_, ConnectionState>> {
-        // A loop of calls that never wait must let the runtime's other tasks run.
-        tokio::task::coop::consume_budget().await;
-        match self.lock_now() {
-            Some(inner) => Ok(inner),
-            None => self.lock_waiting().await,
-        }
-    }
-
-    fn lock_now(&self) -> Option<MutexGuard<'_, ConnectionState>> {
-        self.inner.try_lock().ok().filter(|inner| !inner.busy && self.abandoned.lock().is_empty())
-    }
-
-    #[crate::boxed]
-    async fn lock_waiting<'a>(&'a self) -> Result<MutexGuard<'a, ConnectionState>> {
-        let mut inner = self.inner.lock().await;
-        if inner.busy {
-            let message = "an earlier call on this session was cancelled while it ran";
-            return Err(Error::of_kind(ErrorKind::Canceled, message));
-        }
-        let abandoned = std::mem::take(&mut *self.abandoned.lock());
-        for execution in abandoned {
-            inner.close(execution).await?;
-        }
-        Ok(inner)
-    }
-
-    /// The failure after which the whole transaction should be run again, or its outcome be looked up. Also works after
-    /// a call that was cancelled halfway.
+    /// The failure after which the whole transaction should be run again, or its outcome be looked up.
     pub(super) async fn retryable_or_ambiguous_error(&self) -> Option<Error> {
-        self.inner.lock().await.retryable_or_ambiguous_error()
-    }
-
-    /// Abandons an execution; the next call closes it.
-    pub(super) fn abandon(&self, execution: Execution) {
-        self.abandoned.lock().push(execution);
+        self.lock().await.ok()?.retryable_or_ambiguous_error()
     }
 
     /// A handle that cancels the running statement.
     pub(super) fn cancel_handle(&self) -> CancelHandle {
         self.cancel.clone()
-    }
-
-    /// Drops the notices of the last call, and returns whether the connection is clean enough to reuse.
-    pub(super) fn recycle(&mut self) -> bool {
-        let inner = self.inner.get_mut();
-        (inner.notices, inner.session.notices) = (Vec::new(), Vec::new());
-        inner.is_clean() && self.abandoned.get_mut().is_empty()
     }
 }
 
@@ -179,8 +202,22 @@ impl ConnectionState {
         self.session.inbox().clone()
     }
 
-    fn is_clean(&self) -> bool {
-        !self.busy && !self.touched && self.session.has_nothing_open() && !self.session.has_session_local_state()
+    /// Drops the notices of the last call, and returns whether the connection is clean enough to reuse.
+    pub(super) fn recycle(&mut self) -> bool {
+        self.notices = Vec::new();
+        self.session.notices = Vec::new();
+        if !self.touched && self.session.has_nothing_open() && !self.session.has_session_local_state() {
+            return true;
+        }
+        if self.status() == TransactionStatus::Idle
+            && let Some(state) = self.session.lasting_state()
+        {
+            tracing::warn!(
+                "{state} is discarded, since calls on a database share no session; \
+                 use Database::session, or Builder::setting for a setting of all sessions"
+            );
+        }
+        false
     }
 
     pub(super) fn status(&self) -> TransactionStatus {
@@ -217,7 +254,10 @@ impl ConnectionState {
             Err(error) if self.failure.is_none() => self.failure = Some(BlockFailure::of(error)),
             _ => {}
         }
-        outcome
+        match outcome {
+            Err(error) if self.closed.is_cancelled() => Err(interrupted_by_close_error(error)),
+            outcome => outcome,
+        }
     }
 
     /// See [`Session::speculate`].
@@ -225,203 +265,8 @@ impl ConnectionState {
         self.session.speculate();
     }
 
-    /// See [`Session::confirm`].
-    pub(super) async fn confirm(&mut self) -> Result<()> {
-        self.busy = true;
-        let confirmed = self.session.confirm().await;
-        self.finish_call(confirmed)
-    }
-
     pub(super) fn has_session_changes(&self) -> bool {
         self.touched
-    }
-
-    /// The statement of a text, parsed now or earlier, without the help of values.
-    pub(super) async fn prepare(&mut self, sql: &str) -> Result<Arc<Prepared>> {
-        let known = match self.statements.get(StatementSource::text(sql), &[], &self.session) {
-            Some(known) => known,
-            None => self.prepare_uncached(sql, &[]).await?,
-        };
-        Ok(known.prepared.clone())
-    }
-
-    #[crate::boxed]
-    async fn prepare_uncached(&mut self, sql: &str, values: &[Value]) -> Result<Arc<CachedStatement>> {
-        self.busy = true;
-        let known = self.analyse(sql, values).await;
-        let known = Arc::new(self.finish_call(known)?);
-        self.statements.put(known.clone());
-        Ok(known)
-    }
-
-    /// The values help where the text alone leaves types open.
-    async fn analyse(&mut self, sql: &str, values: &[Value]) -> Result<CachedStatement> {
-        if let Some(prepared) = self.session.prepare_untyped(sql).await? {
-            return Ok(CachedStatement { prepared, hints: Vec::new(), path: self.session.path.clone() });
-        }
-        let hints: Vec<_> = values.iter().map(type_hint).collect();
-        let prepared = self.session.prepare(sql, &hints).await?;
-        Ok(CachedStatement { prepared, hints, path: self.session.path.clone() })
-    }
-
-    /// Starts a statement.
-    pub(super) async fn start(
-        &mut self,
-        watch: &NestedCallDetector,
-        source: StatementSource<'_>,
-        arguments: &mut Arguments,
-    ) -> Result<Execution> {
-        let started = match self.start_now(source, arguments) {
-            Either::Left(result) => result.into_inner(),
-            Either::Right(mut rest) => watch.run(Pin::new(&mut rest)).await,
-        };
-        let execution = self.finish_call(started)?;
-        if execution.is_copy() {
-            return Err(self.refuse_copy(execution).await);
-        }
-        if execution.columns().is_none() {
-            self.note_command_tag(execution.tag());
-        }
-        Ok(execution)
-    }
-
-    fn start_now<'s>(&'s mut self, source: StatementSource<'s>, arguments: &'s mut Arguments) -> StartedStatement<'s> {
-        let numbered = match self.number_arguments(source.sql, arguments) {
-            Ok(numbered) => numbered,
-            Err(error) => return Either::Left(ready(Err(error))),
-        };
-        let wanted = numbered.as_ref().map_or(source, |numbered| StatementSource::text(&numbered.sql));
-        let values = &mut arguments.values;
-        match self.statements.get(wanted, values, &self.session) {
-            Some(known) => self.start_cached(known, values),
-            None => Either::Right(Box::pin(async move {
-                let sql = numbered.as_ref().map_or(source.sql, |numbered| &numbered.sql);
-                let known = self.prepare_uncached(sql, values).await?;
-                self.start_cached(known, values).await
-            })),
-        }
-    }
-
-    /// Puts named arguments in the order of their numbers, and returns the text with those.
-    fn number_arguments(&mut self, sql: &str, arguments: &mut Arguments) -> Result<Option<Arc<NumberedSql>>> {
-        let Some(names) = arguments.names.take() else { return Ok(None) };
-        let numbered = self.statements.numbered_sql(sql);
-        arguments.values = numbered.order_named_values(&names, std::mem::take(&mut arguments.values))?;
-        Ok(Some(numbered))
-    }
-
-    fn start_cached<'s>(&'s mut self, known: Arc<CachedStatement>, values: &'s mut [Value]) -> StartedStatement<'s> {
-        let prepared = &self.current.insert(known).prepared;
-        if let Err(error) =
-            params::coerce_params(values, &prepared.param_types, &prepared.parameters, || self.session.type_context())
-        {
-            return Either::Left(ready(Err(error)));
-        }
-        self.busy = true;
-        self.session.start_statement(prepared, values, ExecuteMode::Autocommit)
-    }
-
-    /// Ends a COPY that has begun in a call without a place for its data.
-    #[crate::boxed]
-    async fn refuse_copy(&mut self, mut execution: Execution) -> Error {
-        match execution.take_copy_in() {
-            Some(copy) => {
-                self.session.copy_abort(copy).await;
-                copy_not_allowed_error()
-            }
-            None => self.close(execution).await.err().unwrap_or_else(copy_not_allowed_error),
-        }
-    }
-
-    /// The next rows, as many as come at once, and whether they are the last.
-    pub(super) async fn fetch(&mut self, execution: &mut Execution) -> Result<(FetchedRows, bool)> {
-        self.busy = true;
-        let fetched = self.session.compute_batch(execution).await.and_then(|()| {
-            // The rows of a short result borrow the engine's blocks, and are decoded because the caller may keep them long.
-            if !execution.is_over()
-                && let Some(batch) = execution.take_undecoded()
-            {
-                return Ok((FetchedRows::Batch(batch), false));
-            }
-            self.session.fetch_ready(execution, 0).map(|fetch| (FetchedRows::Values(fetch.rows), fetch.done))
-        });
-        self.finish_call(fetched)
-    }
-
-    /// Runs a statement to its end, and leaves its result in `buffers`.
-    pub(super) async fn run(
-        &mut self,
-        watch: &NestedCallDetector,
-        source: StatementSource<'_>,
-        buffers: &mut CallBuffers,
-    ) -> Result<()> {
-        self.session.recycle_rows(std::mem::take(&mut buffers.outcome.rows));
-        let mut execution = self.start(watch, source, &mut buffers.arguments).await?;
-        if execution.is_over() {
-            return self.take_outcome(&mut execution, &mut buffers.outcome);
-        }
-        watch.run(Pin::new(&mut self.fetch_all(execution, &mut buffers.outcome))).await
-    }
-
-    /// Runs a statement without parameters and rows, such as COMMIT.
-    #[crate::boxed]
-    pub(super) async fn command(&mut self, sql: &str) -> Result<()> {
-        let prepared = self.prepare(sql).await?;
-        self.busy = true;
-        let executed = self.session.start_statement(&prepared, &[], ExecuteMode::Autocommit).await;
-        self.finish_call(executed).map(drop)
-    }
-
-    /// Takes the result of an execution that is over.
-    fn take_outcome(&self, execution: &mut Execution, outcome: &mut StatementOutcome) -> Result<()> {
-        self.describe_outcome(execution, outcome);
-        outcome.undecoded = execution.take_undecoded();
-        if execution.columns().is_some() && outcome.undecoded.is_none() {
-            outcome.rows = self.session.fetch_ready(execution, 0)?.rows;
-        }
-        Ok(())
-    }
-
-    #[crate::boxed]
-    async fn fetch_all(&mut self, mut execution: Execution, outcome: &mut StatementOutcome) -> Result<()> {
-        outcome.columns = execution.columns().cloned();
-        loop {
-            let (rows, is_last) = self.fetch(&mut execution).await?;
-            outcome.push(rows, is_last);
-            if is_last {
-                self.describe_outcome(&execution, outcome);
-                return Ok(());
-            }
-        }
-    }
-
-    fn describe_outcome(&self, execution: &Execution, outcome: &mut StatementOutcome) {
-        outcome.columns = execution.columns().cloned();
-        outcome.context = self.text_context(execution);
-        outcome.affected = execution.tag().affected();
-    }
-
-    /// Runs a text with any number of statements, and discards their results.
-    pub(super) async fn run_batch(&mut self, sql: &str) -> Result<()> {
-        let mut sink = DiscardingSink::default();
-        self.busy = true;
-        let outcome = self.session.simple(sql, &mut sink).await;
-        let outcome = self.finish_call(outcome);
-        self.absorb_tags_and_notices(sink);
-        match outcome? {
-            Some(copy) => {
-                self.session.copy_abort(copy).await;
-                Err(copy_not_allowed_error())
-            }
-            None => Ok(()),
-        }
-    }
-
-    /// Closes an execution.
-    pub(super) async fn close(&mut self, execution: Execution) -> Result<()> {
-        self.busy = true;
-        let closed = self.session.close(execution).await;
-        self.finish_call(closed)
     }
 
     /// Takes the pending notices.
@@ -455,6 +300,11 @@ impl ConnectionState {
             "SET" | "RESET" | "PREPARE" | "DEALLOCATE" | "DEALLOCATE ALL" | "DISCARD ALL" | "LISTEN" | "DECLARE CURSOR"
         );
     }
+}
+
+/// The error of a statement that failed while its database was closing. An unknown outcome stays one.
+fn interrupted_by_close_error(error: Error) -> Error {
+    if error.is_ambiguous() { error.with_kind(ErrorKind::Closed) } else { database_closed_error().with_source(error) }
 }
 
 fn copy_not_allowed_error() -> Error {

@@ -13,10 +13,14 @@ use super::statement::{Statement, StatementSource, ToStatement};
 use super::transaction::Transaction;
 use crate::error::Result;
 use crate::node::Node;
+use crate::session::StartupParams;
 use std::path::Path;
 use std::sync::Arc;
 
 /// A database: in memory, in a directory, or a member of a cluster. Clones share it.
+///
+/// If it is dropped without [`close`](Database::close), it lives on for as long as a handle that came from it does, such
+/// as a [`Session`]. Then it stops in the background, and no commit is lost.
 ///
 /// ```
 /// # #[tokio::main]
@@ -40,7 +44,8 @@ impl Database {
     /// Opens the database in a directory, which is created if it does not exist. Every commit is on disk when it returns.
     ///
     /// # Errors
-    /// The directory is in use, newer than this release, or damaged.
+    /// The directory is in use, newer than this release, or damaged; or it does not exist, and its name is empty,
+    /// `:memory:` or a URL.
     pub async fn open(path: impl AsRef<Path>) -> Result<Database> {
         Database::builder().directory(path.as_ref()).open().await
     }
@@ -59,8 +64,8 @@ impl Database {
     }
 
     /// A handle that owns its node (`owned`) or borrows it.
-    pub(super) fn on_node(node: &Node, owned: bool, user: String, database: String) -> Database {
-        Database { pool: Arc::new(ConnectionPool::new(node, owned, user, database)) }
+    pub(super) fn on_node(node: &Node, owned: bool, params: StartupParams) -> Database {
+        Database { pool: ConnectionPool::new(node, owned, params) }
     }
 
     /// A handle on this database with the rights of another role, which must exist and have LOGIN. Nothing that runs on
@@ -85,7 +90,7 @@ impl Database {
     /// ```
     #[must_use]
     pub fn as_role(&self, role: impl Into<String>) -> Database {
-        Database { pool: self.pool.for_role(role.into()) }
+        Database { pool: self.pool.derive(StartupParams { user: role.into(), ..self.pool.params.clone() }) }
     }
 
     /// Begins a transaction with the default options; see [`Database::transaction`] for one that retries automatically.
@@ -126,8 +131,9 @@ impl Database {
         Ok(self.pool.host_node()?.metrics().await)
     }
 
-    /// Ends all use of the database and, if this handle opened it, stops its node: everything is on disk, and no thread,
-    /// task or file handle is left. The database is closed for all clones; closing twice does nothing.
+    /// Closes this handle, its clones and all that came from it. Running statements are cancelled, open transactions are
+    /// rolled back, and every further call fails with [`Closed`](crate::ErrorKind::Closed). If this handle opened the
+    /// database, its node stops too: everything is on disk, and the directory is free. Closing twice does nothing.
     ///
     /// # Errors
     /// The failure that had stopped the database earlier, if any.

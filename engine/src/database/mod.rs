@@ -22,13 +22,14 @@
 //! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
 //! | `into_value`, `params`, `named` | Rust values as parameters |
 //! | `outcome`, `rows`, `row`, `from_row`, `from_value` | results as Rust values |
+//! | `fixtures` | handles on other SQL databases, and temporary copies of one |
 //! | `changes` | the feed of changes |
 //! | `notifications` | LISTEN as a stream |
 //! | `convert` | types of other crates, both ways |
 //! | `blocking` | all of it without `async` |
 //!
-//! **Cancelling.** Dropping the future of a call cancels the statement: a pooled connection is thrown away, which rolls back; a
-//! [`Transaction`] can only be rolled back after it.
+//! **Cancelling.** Dropping the future of a call cancels the statement, as a cancel request does in PostgreSQL. A
+//! [`Transaction`] or a session's block is failed after it.
 //!
 //! **Retries.** [`Database::transaction`] runs its closure again after SQLSTATE 40001, 40P01 and the like; single
 //! statements are run again by the session. If the answer to a commit is lost, it looks up the outcome. If that cannot
@@ -47,6 +48,7 @@ mod call;
 mod changes;
 mod connection;
 mod convert;
+mod fixtures;
 mod from_row;
 mod from_value;
 mod handle;
@@ -76,6 +78,7 @@ pub use named::NamedParams;
 pub use node::NodeBuilder;
 pub use notifications::Notifications;
 pub use params::Params;
+pub(crate) use pool::HandleRegistry;
 pub use retry::{AsyncFunc, Isolation, RetryHook, TxOptions};
 #[doc(hidden)]
 pub use row::Fields;

@@ -17,7 +17,7 @@ use quorate_txn::inspect::LockEntry;
 use smallvec::SmallVec;
 use std::collections::BTreeSet;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::task::futures::TaskLocalFuture;
 
@@ -41,13 +41,15 @@ tokio::task_local! {
 /// Watches the calls of one connection.
 pub(super) struct NestedCallDetector {
     id: SessionId,
-    gateway: Arc<Gateway>,
+    /// Weak, so that a closed connection keeps nothing of its node.
+    gateway: Weak<Gateway>,
     cancel: CancelHandle,
 }
 
 impl NestedCallDetector {
-    pub(super) fn new(gateway: Arc<Gateway>, process_id: i32, cancel: CancelHandle) -> NestedCallDetector {
-        NestedCallDetector { id: SessionId { incarnation: gateway.client.incarnation(), process_id }, gateway, cancel }
+    pub(super) fn new(gateway: &Arc<Gateway>, process_id: i32, cancel: CancelHandle) -> NestedCallDetector {
+        let id = SessionId { incarnation: gateway.client.incarnation(), process_id };
+        NestedCallDetector { id, gateway: Arc::downgrade(gateway), cancel }
     }
 
     /// Runs the closure of this connection's transaction, both the call and the future that it returns.
@@ -77,17 +79,18 @@ impl NestedCallDetector {
 
     #[crate::boxed]
     async fn wait_for_self_deadlock(&self, enclosing: SessionIds) {
+        let Some(gateway) = self.gateway.upgrade() else { return };
         loop {
-            self.gateway.runtime.sleep(LOCK_CHECK_INTERVAL).await;
-            if self.waits_for(&enclosing).await {
+            gateway.runtime.sleep(LOCK_CHECK_INTERVAL).await;
+            if self.waits_for(&gateway, &enclosing).await {
                 return;
             }
         }
     }
 
     /// Whether this connection waits for one of the sessions, directly or through other transactions.
-    async fn waits_for(&self, sessions: &[SessionId]) -> bool {
-        let nodes = self.gateway.client.inspect().await;
+    async fn waits_for(&self, gateway: &Gateway, sessions: &[SessionId]) -> bool {
+        let nodes = gateway.client.inspect().await;
         let attempts = |wanted: &[SessionId]| -> Vec<Attempt> {
             let all = nodes.iter().flat_map(|(_, node)| &node.sessions);
             all.filter(|work| {

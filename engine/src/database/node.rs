@@ -1,6 +1,7 @@
 //! A member of a cluster in the caller's process, and its database handle.
 
 use super::handle::Database;
+use super::pool::default_params;
 use crate::error::{Error, ErrorKind, Result};
 use crate::node::MemoryBudget;
 use crate::node::{JoinToken, Locality, Network, Node, NodeOptions};
@@ -50,10 +51,10 @@ impl Node {
         NodeBuilder::new(NodeOptions::memory())
     }
 
-    /// The database through this node. Closing the handle does not stop the node.
+    /// The database through this node. Closing the handle does not stop the node; [`Node::shutdown`] closes the handle.
     #[must_use]
     pub fn db(&self) -> Database {
-        Database::on_node(self, false, "root".to_owned(), "postgres".to_owned())
+        Database::on_node(self, false, default_params())
     }
 
     /// Waits until every range has `count` voting replicas, so that the cluster survives the loss of a minority of them. Of an even

@@ -1,5 +1,6 @@
 //! Notifications of NOTIFY and `pg_notify` as a stream.
 
+use super::pool::database_closed_error;
 use super::{Database, Session};
 use crate::error::Result;
 use crate::session::Notification;
@@ -7,15 +8,11 @@ use futures::Stream;
 use quorate_exec::notify::NotificationInbox;
 use quorate_types::identifier::quote_ident;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// The pause between two checks that the database is not closed.
-const CLOSED_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+use tokio_util::sync::CancellationToken;
 
 /// The notifications on some channels, from all nodes and in the order of their commits. Dropping it stops listening.
 pub struct Notifications {
-    db: Database,
-    runtime: quorate_net::Runtime,
+    closed: CancellationToken,
     session: Session,
     inbox: Arc<NotificationInbox>,
 }
@@ -38,12 +35,7 @@ impl Database {
     /// Any error of a statement.
     pub async fn listen(&self, channel: &str) -> Result<Notifications> {
         let session = self.session().await?;
-        let notifications = Notifications {
-            db: self.clone(),
-            runtime: self.pool.runtime.clone(),
-            inbox: session.inbox().await?,
-            session,
-        };
+        let notifications = Notifications { closed: self.pool.closed.clone(), inbox: session.inbox().await?, session };
         notifications.listen(channel).await.map(|()| notifications)
     }
 }
@@ -68,16 +60,14 @@ impl Notifications {
     /// Waits for the next notification. A call that is dropped loses none.
     ///
     /// # Errors
-    /// 54000 once more than 16 MiB were waiting, and some were lost; the error of a statement once the database is
-    /// closed.
+    /// 54000 once more than 16 MiB were waiting, and some were lost; [`Closed`](crate::ErrorKind::Closed) once the
+    /// database is closed.
     pub async fn next(&self) -> Result<Notification> {
         loop {
-            if let Some(notification) = self.inbox.take()? {
+            if let Some(notification) = self.try_next()? {
                 return Ok(notification);
             }
-            if self.runtime.timeout(CLOSED_CHECK_INTERVAL, self.inbox.wait_until_nonempty()).await.is_none() {
-                self.db.pool.gateway()?;
-            }
+            self.closed.run_until_cancelled(self.inbox.wait_until_nonempty()).await;
         }
     }
 
@@ -86,7 +76,10 @@ impl Notifications {
     /// # Errors
     /// As for [`Notifications::next`].
     pub fn try_next(&self) -> Result<Option<Notification>> {
-        self.inbox.take()
+        match self.inbox.take()? {
+            None if self.closed.is_cancelled() => Err(database_closed_error()),
+            next => Ok(next),
+        }
     }
 
     /// The notifications as a stream, which ends after an error.

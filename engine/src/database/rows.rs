@@ -3,14 +3,14 @@
 use super::call::ConnectionCall;
 use super::from_row::{ColumnMap, FromRow};
 use super::outcome::FetchedRows;
+use super::pool::database_closed_error;
 use super::row::{Fields, Row, TextContext};
-use crate::error::Result;
+use crate::error::{Error, Result, SqlState};
 use crate::session::{ColumnDesc, Execution};
 use crate::sql::types::Value;
 use futures::Stream;
 use quorate_exec::UndecodedRows;
 use std::marker::PhantomData;
-use std::pin::pin;
 use std::sync::Arc;
 
 /// The rows of a query, fetched in batches as they are read. Dropping them cancels the query.
@@ -42,7 +42,24 @@ pub struct Rows<T = Row> {
 /// The part of the result that is not fetched yet.
 struct UnfetchedRows {
     call: ConnectionCall,
-    execution: Execution,
+    /// `None` while a fetch has it, and after that was dropped.
+    execution: Option<Execution>,
+}
+
+impl UnfetchedRows {
+    /// Fetches a batch, and keeps the execution if more follow.
+    async fn fetch(&mut self) -> Result<FetchedRows> {
+        let locked = self.call.connection.lock().await;
+        let execution = self.execution.take();
+        let (rows, rest) = locked?.fetch(execution.ok_or_else(dropped_fetch_error)?).await?;
+        self.execution = rest;
+        Ok(rows)
+    }
+}
+
+fn dropped_fetch_error() -> Error {
+    Error::new(SqlState::QUERY_CANCELED, "the query was cancelled, since a call that waited for its rows was dropped")
+        .with_hint("Rows::into_stream gives a stream whose waits may be dropped.")
 }
 
 impl<T: FromRow> Rows<T> {
@@ -54,18 +71,25 @@ impl<T: FromRow> Rows<T> {
             map: ColumnMap::default(),
             batch: Vec::new().into_iter(),
             undecoded: None,
-            rest: Some(UnfetchedRows { call, execution }),
+            rest: Some(UnfetchedRows { call, execution: Some(execution) }),
             row: PhantomData,
         };
         rows.map = T::resolve(&rows.columns)?;
         Ok(rows)
     }
 
-    /// The next row; `None` after the last. Cancelling the future loses no row.
+    /// The next row; `None` after the last. Dropping the future while it waits cancels the query, and the next call says
+    /// so. In a loop around `select!`, use [`Rows::into_stream`], which keeps that future.
     ///
     /// # Errors
     /// The query failed; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.
     pub async fn next(&mut self) -> Result<Option<T>> {
+        if self.rest.as_ref().is_some_and(|rest| rest.call.connection.is_closed()) {
+            self.rest = None;
+            self.batch = Vec::new().into_iter();
+            self.undecoded = None;
+            return Err(database_closed_error());
+        }
         loop {
             if let Some(mut values) = self.batch.next() {
                 return T::from_fields(Fields::new(&self.columns, &mut values, &self.context), &self.map).map(Some);
@@ -88,15 +112,13 @@ impl<T: FromRow> Rows<T> {
     /// Fetches a batch; `false` if the result had already ended.
     async fn fetch(&mut self) -> Result<bool> {
         let Some(rest) = &mut self.rest else { return Ok(false) };
-        let mut inner = rest.call.connection.lock().await?;
-        let fetched = rest.call.connection.watch.run(pin!(inner.fetch(&mut rest.execution))).await;
-        drop(inner);
-        let ended = !matches!(&fetched, Ok((_, false)));
-        if ended && let Some(rest) = self.rest.take() {
-            drop(rest.execution);
+        let fetched = rest.fetch().await;
+        if rest.execution.is_none()
+            && let Some(rest) = self.rest.take()
+        {
             rest.call.end();
         }
-        match fetched?.0 {
+        match fetched? {
             FetchedRows::Values(rows) => self.batch = rows.into_iter(),
             FetchedRows::Batch(batch) => self.undecoded = Some((batch, 0)),
         }
@@ -119,11 +141,12 @@ impl<T> Rows<T> {
 
 impl<T> Drop for Rows<T> {
     fn drop(&mut self) {
-        if let Some(UnfetchedRows { call, execution }) = self.rest.take() {
-            match call.home {
-                Some(_) => drop(execution),
-                None => call.connection.abandon(execution),
-            }
+        // A pooled connection is dropped with the rows, which ends the query.
+        if let Some(UnfetchedRows { call, execution: Some(execution) }) = self.rest.take()
+            && call.home.is_none()
+            && !execution.is_over()
+        {
+            call.connection.close_in_background(execution);
         }
     }
 }

@@ -13,6 +13,9 @@ use std::sync::Arc;
 
 /// A session: its calls share settings, prepared statements and the transaction block, and take turns. Dropping it rolls
 /// back what is open.
+///
+/// Dropping the future of a call that waits, as a timeout does, cancels its statement at once. The session stays usable;
+/// a transaction block is failed until `ROLLBACK` or `ROLLBACK TO`. A commit that has begun still ends.
 pub struct Session {
     connection: Arc<Connection>,
 }
@@ -31,7 +34,7 @@ impl Session {
     /// The notices raised since the last call of this method, including those of `batch`.
     ///
     /// # Errors
-    /// A call was cancelled halfway.
+    /// The database is closed.
     pub async fn notices(&self) -> Result<Vec<Notice>> {
         Ok(self.connection.lock().await?.take_notices())
     }
@@ -39,7 +42,7 @@ impl Session {
     /// The state of the session's transaction.
     ///
     /// # Errors
-    /// A call was cancelled halfway.
+    /// The database is closed.
     pub async fn transaction_status(&self) -> Result<TransactionStatus> {
         Ok(self.connection.lock().await?.status())
     }

@@ -22,7 +22,7 @@ use crate::error::{Error, Result};
 use crate::session::TransactionStatus;
 
 /// A transaction. Its calls take turns; it ends with [`Transaction::commit`] or [`Transaction::rollback`], and dropping it
-/// rolls back.
+/// rolls back. Dropping the future of a call that waits cancels its statement, which fails the transaction as an error does.
 pub struct Transaction {
     call: ConnectionCall,
     attempt: u32,
@@ -58,7 +58,7 @@ impl Transaction {
         self.attempt
     }
 
-    /// Makes everything durable and visible.
+    /// Makes everything durable and visible. If the future is dropped, the transaction may still commit.
     ///
     /// # Errors
     /// Nothing was committed, unless the error [is ambiguous](Error::is_ambiguous).
@@ -98,14 +98,10 @@ impl Transaction {
         Ok(())
     }
 
-    /// Confirms that the rows read are committed. After a call that was cancelled halfway this can no longer be
-    /// checked.
+    /// Confirms that the rows read are committed.
     #[crate::boxed]
     pub(super) async fn confirm_speculative_reads(&self) -> Result<()> {
-        match self.call.connection.lock().await {
-            Ok(mut inner) => inner.confirm().await,
-            Err(_) => Ok(()),
-        }
+        self.call.connection.lock().await?.confirm().await
     }
 
     /// The failure for which the whole transaction should be run again, if the caller swallowed or wrapped it.

@@ -74,7 +74,9 @@ pub use snapshots::RAFT as RAFT_MESSAGE;
 #[doc(hidden)]
 pub use start::machine::Process;
 pub use start::simulated::Simulated;
+pub(crate) use start::threads::OwnRuntime;
 
+use crate::database::HandleRegistry;
 use crate::error::{Error, Result};
 use crate::session::Gateway;
 use membership::Membership;
@@ -155,6 +157,8 @@ pub(crate) struct NodeInner {
     stored: Mutex<health::metrics::StoredMetrics>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
+    /// The handles of the embedded API, which close with the node.
+    handles: Arc<HandleRegistry>,
     budget: MemoryBudget,
     /// Set at the end of the start; the gateway holds this node.
     gateway: std::sync::OnceLock<std::sync::Weak<Gateway>>,
@@ -266,6 +270,15 @@ impl Node {
     #[must_use]
     pub fn gateway(&self) -> Arc<Gateway> {
         self.gateway.clone()
+    }
+
+    pub(crate) fn handles(&self) -> &Arc<HandleRegistry> {
+        &self.inner.handles
+    }
+
+    /// Keeps the runtime in which the node was started, until the node has ended and its last handle is dropped.
+    pub(crate) fn keep_runtime(&self, runtime: OwnRuntime) {
+        self.inner.running.own_runtime.get_or_init(|| runtime);
     }
 
     /// Sets the bytes of disk for the rows that statements cannot keep in memory; 32 GiB by default. A statement that needs more
@@ -439,13 +452,14 @@ impl Node {
         self.inner.record_store_failure().unwrap_or(false)
     }
 
-    /// Hands leaderships over, makes the engine durable, and ends every task and thread of the node. Its directory can be
-    /// opened again once all handles on the node are dropped.
+    /// Closes the handles of [`Node::db`], hands leaderships over, makes the engine durable, and ends every task and thread
+    /// of the node. Its directory can then be opened again.
     ///
     /// # Errors
     /// The failure that had stopped the store earlier, if any.
     #[crate::boxed]
     pub async fn shutdown(&self) -> Result<()> {
+        self.inner.handles.close_all(&self.gateway).await;
         self.inner.prepare_for_shutdown().await;
         self.inner.transfer_all_leaderships().await;
         self.inner.wait_for_drain_reply().await;

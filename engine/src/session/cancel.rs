@@ -31,6 +31,8 @@ struct CancelState {
     database: OnceLock<DatabaseId>,
     /// The session must end even if it is idle.
     expelled: AtomicBool,
+    /// The cancel request also applies to statements that begin after it.
+    is_held: AtomicBool,
     /// The deadline of the running statement, with its clock. The lock is held for one access, inside no other.
     deadline: Mutex<Option<(Runtime, Instant)>>,
     /// The running statement has committed changes.
@@ -45,6 +47,18 @@ impl CancelHandle {
     pub fn cancel(&self) {
         self.inner.signals.requested.store(true, Ordering::Release);
         self.inner.wake.notify_waiters();
+    }
+
+    /// Cancels the running statement, and all that begin before [`CancelHandle::release`].
+    pub(crate) fn cancel_and_hold(&self) {
+        self.inner.is_held.store(true, Ordering::SeqCst);
+        self.cancel();
+    }
+
+    /// Withdraws the request, so that it hits no later statement or fetch.
+    pub(crate) fn release(&self) {
+        self.inner.is_held.store(false, Ordering::SeqCst);
+        self.reset();
     }
 
     /// Makes the running statement fail with 57P01: the session is about to end.
@@ -65,9 +79,14 @@ impl CancelHandle {
     }
 
     /// Ends the session, even if it is idle.
-    pub(super) fn end_session(&self) {
+    pub(crate) fn end_session(&self) {
         self.inner.expelled.store(true, Ordering::Release);
         self.terminate();
+    }
+
+    /// Whether the session must end, even if it is idle.
+    pub(crate) fn is_expelled(&self) -> bool {
+        self.inner.expelled.load(Ordering::Acquire)
     }
 
     /// Whether the running statement has been cancelled.
@@ -92,6 +111,9 @@ impl CancelHandle {
     /// Clears an older cancel request when a statement begins.
     pub(super) fn reset(&self) {
         self.inner.signals.reset();
+        if self.inner.is_held.load(Ordering::SeqCst) {
+            self.inner.signals.requested.store(true, Ordering::Release);
+        }
         self.inner.has_committed.store(false, Ordering::Relaxed);
         self.inner.has_met_outage.store(false, Ordering::Relaxed);
     }
@@ -138,7 +160,7 @@ impl CancelHandle {
     pub(crate) async fn wait_for_expulsion(&self) {
         loop {
             let wake = self.inner.wake.notified();
-            if self.inner.expelled.load(Ordering::Acquire) {
+            if self.is_expelled() {
                 return;
             }
             wake.await;
@@ -179,11 +201,21 @@ pub(crate) fn session_terminated_error() -> Error {
 impl Session {
     /// The reason why the session can run no more statements, if there is one.
     pub(crate) fn end_reason(&self) -> Option<Error> {
-        let expelled = self.cancel.inner.expelled.load(Ordering::Acquire);
+        let expelled = self.cancel.is_expelled();
         expelled.then(session_terminated_error).or_else(|| self.state.keeper.is_lost().then(lock_lost_error))
     }
 
-    /// Waits until there is such a reason.
+    /// Leaves the session as a cancelled statement does, after one whose caller has gone. Returns that statement's error.
+    #[crate::boxed]
+    pub(crate) async fn fail_as_cancelled(&mut self) -> Error {
+        let error = query_canceled_error("user request");
+        self.cancel.cancel_and_hold();
+        self.handle_statement_failure(self.write_mark(), &error).await;
+        self.cancel.release();
+        error
+    }
+
+    /// Waits until there is a reason why the session can run no more statements.
     pub(crate) fn wait_for_end_reason(&self) -> impl Future<Output = ()> + use<> {
         let (cancel, keeper) = (self.cancel.clone(), self.state.keeper.clone());
         async move {

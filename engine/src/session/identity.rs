@@ -10,12 +10,12 @@
 //! Invariant: each statement that is planned passes [`Session::check_plan_privileges`] before it runs, or has passed it under the same stamp
 //! (`statement/stamp.rs`).
 
-use super::Session;
+use super::{Session, StartupParams};
 use crate::error::{Error, SqlState};
 use quorate_exec::settings::SettingPermissions;
 use quorate_exec::{Notice, RoleSource};
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
-use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
+use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Role, RoleId, SearchPath};
 use std::sync::{Arc, Weak};
 
 /// Settings that name a role.
@@ -36,6 +36,43 @@ pub(crate) struct SessionRoles {
     pub actor: Arc<ActingRole>,
     /// The catalog that all this is taken from.
     seen: Weak<CatalogView>,
+}
+
+/// The facts of the catalog from which a session starts. Sessions with equal ones are interchangeable.
+#[derive(PartialEq)]
+pub(crate) struct LoginFacts {
+    role: RoleId,
+    database: DatabaseId,
+    /// The stored settings, in rising precedence: those of all, of the database, of the role, and of the role in it.
+    settings: Vec<(String, String)>,
+}
+
+impl LoginFacts {
+    pub(super) fn new(view: &CatalogView, role: &Role, database: DatabaseId) -> LoginFacts {
+        let of_role = |place: Option<DatabaseId>| {
+            let found = role.record.settings.iter().find(|(known, _)| *known == place);
+            found.map_or(&[][..], |(_, settings)| settings)
+        };
+        let of_object = |class, id| view.ownership(class, id).map_or(&[][..], |known| &known.settings);
+        let of_all = of_object(ObjectClass::Parameter, 0);
+        let of_database = of_object(ObjectClass::Database, database.0);
+        let settings = [of_all, of_database, of_role(None), of_role(Some(database))].concat();
+        LoginFacts { role: role.id, database, settings }
+    }
+
+    /// The facts for a session that would start now; `None` if it would be refused.
+    pub(crate) fn look_up(view: &CatalogView, params: &StartupParams) -> Option<LoginFacts> {
+        let role = view.role_named(&params.user)?;
+        let database = view.database_named(&params.database)?.id;
+        if !role.login || !may_connect(view, role, database) {
+            return None;
+        }
+        Some(LoginFacts::new(view, role, database))
+    }
+}
+
+fn may_connect(view: &CatalogView, role: &Role, database: DatabaseId) -> bool {
+    ActingRole::new(view, database, role.id).rights_on(view, ObjectClass::Database, database.0).has(Rights::CONNECT)
 }
 
 impl Default for SessionRoles {
@@ -147,24 +184,16 @@ impl Session {
         Ok(())
     }
 
-    /// Applies the settings that the catalog has for the session: those of the role in this database take precedence
-    /// over those of the role, of the database, and of all.
-    pub(super) fn apply_settings(&mut self, view: &CatalogView, role: &Role, database: DatabaseId) {
+    /// Applies the settings that the catalog has for the session.
+    pub(super) fn apply_settings(&mut self, view: &CatalogView, login: &LoginFacts) {
+        let LoginFacts { role, database, .. } = *login;
         if let Some(database) = view.database(database).filter(|database| database.locale != Default::default()) {
             let [collate, ctype] = database.locale.names();
             Arc::make_mut(&mut self.settings).set_fixed("lc_collate", collate);
             Arc::make_mut(&mut self.settings).set_fixed("lc_ctype", ctype);
         }
-        let of_role = |place: Option<DatabaseId>| {
-            let found = role.record.settings.iter().find(|(known, _)| *known == place);
-            found.map_or(&[][..], |(_, settings)| settings)
-        };
-        let kept = |known: Option<&Arc<Ownership>>| known.map_or_else(Vec::new, |known| known.settings.clone());
-        let of_all = kept(view.ownership(ObjectClass::Parameter, 0));
-        let of_database = kept(view.ownership(ObjectClass::Database, database.0));
-        let all = of_all.iter().chain(&of_database).chain(of_role(None)).chain(of_role(Some(database)));
-        for (name, value) in all {
-            let who = (role.id, role.id);
+        for (name, value) in &login.settings {
+            let who = (role, role);
             let may_be = match name.as_str() {
                 ROLE_SETTING | SESSION_AUTHORIZATION_SETTING if value != "none" => {
                     view.resolve_set_role(name, value, who, database).map(|_| ())
@@ -187,8 +216,7 @@ impl Session {
         role: &Role,
         database: DatabaseId,
     ) -> Result<(), Error> {
-        let actor = ActingRole::new(view, database, role.id);
-        if actor.rights_on(view, ObjectClass::Database, database.0).has(Rights::CONNECT) {
+        if may_connect(view, role, database) {
             return Ok(());
         }
         let message = format!("permission denied for database \"{}\"", self.database);

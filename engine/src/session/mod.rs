@@ -42,8 +42,8 @@
 //!   [`Session::sync`] at Sync. A portal is an [`Execution`] that the server keeps; fetching with a limit suspends it.
 //!
 //! Calls that reach most of the engine return boxed futures, here and in [`crate::node`]: the code of an async function
-//! is compiled into every crate that awaits it, while that of a boxed one stays here. The embedded API and the listener call
-//! `start_statement` in place of `execute`, which makes that future only if the statement must wait.
+//! is compiled into every crate that awaits it, while that of a boxed one stays here. In place of `execute`, the listener calls
+//! `start_statement` and the embedded API `start_without_future`, which need that future only if the statement must wait.
 //!
 //! Invariant: a statement outside a block that fails leaves nothing behind.
 //! Invariant: nothing is run again after a row of it has left the session.
@@ -80,6 +80,7 @@ pub(crate) use copy::apply::ChangeApplier;
 pub use copy::out::CopyRows;
 pub(crate) use cursor::CursorProgress;
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
+pub(crate) use identity::LoginFacts;
 pub(crate) use login::ConnectionLimitInfo;
 pub(crate) use outage::is_handed_over_commit;
 pub(crate) use quorate_exec::StreamedChange;
@@ -89,7 +90,7 @@ pub(crate) use sender::{CreateSlotRequest, SlotSnapshotAction};
 pub use state::{Session, StartupParams, TransactionStatus};
 pub(crate) use statement::declared::{DeclaredTypes, column_type};
 pub use statement::execution::{ExecuteMode, Execution};
-pub(crate) use statement::execution::{StartedStatement, failed_transaction_error};
+pub(crate) use statement::execution::failed_transaction_error;
 pub(crate) use statement::named::StatementCharge;
 pub use statement::prepared::Prepared;
 pub(crate) use statement::prepared::QueryKind;

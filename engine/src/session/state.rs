@@ -4,7 +4,7 @@ use super::activity::StatementMeasurement;
 use super::audit::AuditProgress;
 use super::backends::Backend;
 use super::cursor::SqlCursor;
-use super::identity::SessionRoles;
+use super::identity::{LoginFacts, SessionRoles};
 use super::login::too_many_sessions_error;
 use super::statement::environment::EnvCache;
 use super::statement::named::{ChargedText, NamedStatement};
@@ -26,8 +26,8 @@ use quorate_exec::{
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
 use quorate_storage::mutation::planted;
-use quorate_txn::Attempt;
 use quorate_txn::jobs::Job;
+use quorate_txn::{Attempt, LockScope};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -215,6 +215,11 @@ impl Session {
     /// Checks that role and database exist and applies the settings of the connection.
     #[crate::boxed]
     pub async fn start(&mut self) -> Result<(), Error> {
+        self.log_in().await.map(drop)
+    }
+
+    /// Like `start`. Returns the facts that the session starts from, and the version of the catalog that has them.
+    pub(crate) async fn log_in(&mut self) -> Result<(LoginFacts, u64), Error> {
         if self.process_id == 0 {
             return Err(too_many_sessions_error());
         }
@@ -257,12 +262,13 @@ impl Session {
         for (name, value) in self.gateway.cluster.audit_settings() {
             Arc::make_mut(&mut self.settings).set_default(name, value)?;
         }
-        self.apply_settings(&view, &role, database.id);
+        let login = LoginFacts::new(&view, &role, database.id);
+        self.apply_settings(&view, &login);
         let options = std::mem::take(&mut self.startup);
         self.apply_options(&view, options)?;
         self.settings_changed();
         self.state.activity.register_session(self.process_id, role.id.0, database.id.0, &self.state.keeper);
-        Ok(())
+        Ok((login, view.version()))
     }
 
     /// The catalog as a transaction that begins now sees it.
@@ -304,6 +310,21 @@ impl Session {
     /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects or listens.
     pub(crate) fn has_session_local_state(&self) -> bool {
         self.settings.has_changed_settings() || self.temporary.is_some() || self.state.channels.is_listening()
+    }
+
+    /// Names something that the session's statements have left for its later ones, if there is any.
+    pub(crate) fn lasting_state(&self) -> Option<&'static str> {
+        let temporary = self.path.temporary.zip(self.gateway.catalog.latest());
+        let has_temporary = temporary.is_some_and(|(schema, view)| view.child_objects(schema.0).next().is_some());
+        let kinds = [
+            (self.settings.has_changed_settings(), "a setting"),
+            (has_temporary, "a temporary object"),
+            (self.state.channels.is_listening(), "a LISTEN"),
+            (self.state.keeper.has_claims(LockScope::Session), "an advisory lock"),
+            (!self.prepared.is_empty(), "a prepared statement"),
+            (!self.cursors.is_empty(), "a cursor"),
+        ];
+        kinds.into_iter().find(|(exists, _)| *exists).map(|(_, kind)| kind)
     }
 
     /// Discards a cancel request that came while nothing ran.

@@ -10,8 +10,8 @@
 //! # }
 //! ```
 //! Each database has a tokio runtime of its own (`driver.rs`), which ends with its last handle. Asynchronous code should use
-//! [`crate::Database`]: in a single-threaded runtime these calls fail with [`crate::ErrorKind::Config`], and in a
-//! `LocalSet` tokio panics.
+//! [`crate::Database`], or make these calls in `spawn_blocking`: on the thread of a single-threaded runtime they fail with
+//! [`crate::ErrorKind::Config`], and in a `LocalSet` of another runtime tokio panics.
 
 mod backup;
 mod changes;
@@ -80,6 +80,17 @@ impl Database {
     /// A handle on this database with the rights of a role; see [`crate::Database::as_role`].
     pub fn as_role(&self, role: impl Into<String>) -> Database {
         Database { inner: self.inner.as_role(role), driver: self.driver.clone() }
+    }
+
+    /// A handle on another SQL database of the instance; see [`crate::Database::in_database`].
+    #[must_use]
+    pub fn in_database(&self, name: impl Into<String>) -> Database {
+        Database { inner: self.inner.in_database(name), driver: self.driver.clone() }
+    }
+
+    /// A copy of this SQL database that lasts as long as its handle; see [`crate::Database::temporary_copy`].
+    pub fn temporary_copy(&self) -> Result<Database> {
+        Ok(Database { inner: self.driver.wait(self.inner.temporary_copy())?, driver: self.driver.clone() })
     }
 
     /// Opens a dedicated session; see [`crate::Database::session`].

@@ -4,7 +4,8 @@
 //!
 //! Invariant: the connection is busy from the statement to the end of the data, so a call that is dropped commits no part of them.
 
-use super::{ConnectionState, DiscardingSink};
+use super::steps::step;
+use super::{ConnectionGuard, DiscardingSink};
 use crate::database::call::ConnectionCall;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{CopyIn, ExecuteMode, Execution};
@@ -29,7 +30,7 @@ impl ConnectionCall {
 
     pub(in crate::database) async fn copy_out(self, sql: &str, out: impl AsyncWrite) -> Result<u64> {
         let mut inner = self.lock(sql).await?;
-        let mut execution = self.connection.watch.run(pin!(inner.start_copy(sql, true))).await?;
+        let mut execution = inner.start_copy(sql, true).await?;
         let copied = self.connection.watch.run(Box::pin(inner.copy_out(&mut execution, out)).as_mut()).await;
         let copied = inner.finish_call(copied);
         let closed = inner.close(execution).await;
@@ -39,8 +40,9 @@ impl ConnectionCall {
     }
 }
 
-impl ConnectionState {
+impl ConnectionGuard<'_> {
     /// Starts a COPY in the given direction. Any other statement is refused before it runs.
+    #[crate::boxed]
     async fn start_copy(&mut self, sql: &str, to: bool) -> Result<Execution> {
         let is_wanted = |kind: &StatementKind| matches!(kind, StatementKind::Copy(copy) if copy.to == to);
         if !parser::parse(sql)?.first().is_some_and(|statement| is_wanted(&statement.kind)) {
@@ -48,28 +50,41 @@ impl ConnectionState {
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, message));
         }
         let prepared = self.prepare(sql).await?;
-        self.busy = true;
-        let started = self.session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await;
-        started.or_else(|error| self.finish_call(Err(error)))
+        let step = step!(self, |state| {
+            state.busy = true;
+            let started = state.session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await;
+            started.or_else(|error| state.finish_call(Err(error)))
+        });
+        self.await_step(step).await
     }
 
     async fn copy_in(&mut self, mut execution: Execution, data: impl AsyncRead) -> Result<u64> {
         let mut copy = execution.take_copy_in().ok_or_else(|| Error::internal("COPY FROM asks for no data"))?;
-        if let Err(error) = self.feed_copy_data(&mut copy, data).await {
+        let fed = self.feed_copy_data(&mut copy, data).await;
+        self.finish_copy_in(copy, fed).await
+    }
+
+    /// Completes a COPY that was `fed` all of its data, and aborts any other.
+    #[crate::boxed]
+    async fn finish_copy_in(&mut self, copy: CopyIn, fed: Result<()>) -> Result<u64> {
+        if let Err(error) = fed {
             self.session.copy_abort(copy).await;
             return Err(error);
         }
-        let mut sink = DiscardingSink::default();
-        self.session.copy_done(copy, &mut sink).boxed().await?;
-        let rows = sink.tags.iter().map(|tag| tag.affected()).sum();
-        self.absorb_tags_and_notices(sink);
-        Ok(rows)
+        let step = step!(self, |state| {
+            let mut sink = DiscardingSink::default();
+            let done = state.session.copy_done(copy, &mut sink).await;
+            let rows = sink.tags.iter().map(|tag| tag.affected()).sum();
+            state.absorb_tags_and_notices(sink);
+            done.map(|_| rows)
+        });
+        self.await_step(step).await
     }
 
     async fn feed_copy_data(&mut self, copy: &mut CopyIn, data: impl AsyncRead) -> Result<()> {
         let (mut data, mut piece) = (pin!(data), vec![0; CHUNK_BYTES]);
         loop {
-            match data.read(&mut piece).await {
+            match self.unless_closed(data.read(&mut piece)).await? {
                 Ok(0) => return Ok(()),
                 Ok(length) => self.session.copy_data(copy, &piece[..length]).boxed().await?,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
@@ -81,9 +96,9 @@ impl ConnectionState {
     async fn copy_out(&mut self, execution: &mut Execution, out: impl AsyncWrite) -> Result<u64> {
         let mut out = pin!(out);
         while let Some(rows) = self.session.fetch_copy(execution).boxed().await? {
-            out.write_all(rows.bytes()).await.map_err(|error| copy_io_error("write", error))?;
+            self.unless_closed(out.write_all(rows.bytes())).await?.map_err(|error| copy_io_error("write", error))?;
         }
-        out.flush().await.map_err(|error| copy_io_error("write", error))?;
+        self.unless_closed(out.flush()).await?.map_err(|error| copy_io_error("write", error))?;
         Ok(execution.tag().affected())
     }
 }

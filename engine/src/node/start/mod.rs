@@ -3,6 +3,7 @@
 //! | file | job |
 //! |---|---|
 //! | `storage.rs`, `file_sizes.rs` | open the data directory or memory, with files that fit the disk |
+//! | `path.rs` | checks the path of the data directory |
 //! | `identity.rs` | gets the node's certificate, by founding or joining a cluster |
 //! | `deferred_transport.rs` | a transport that is bound after the layers above it |
 //! | `threads.rs` | creates the threads of the store, the engine and the network |
@@ -16,6 +17,7 @@ pub(super) mod deferred_transport;
 mod file_sizes;
 pub(super) mod identity;
 pub(super) mod machine;
+mod path;
 pub(super) mod running;
 pub(super) mod simulated;
 pub(super) mod storage;
@@ -155,6 +157,7 @@ pub(super) async fn start_as_release(
     runtime: Runtime,
 ) -> Result<Node> {
     budget.check()?;
+    let storage = path::resolve(options.storage.clone())?;
     let retention =
         options.cluster.retention.or(Some(options.retention).filter(|retention| *retention != DEFAULT_RETENTION));
     let settings = ClusterSettings { retention, ..options.cluster };
@@ -163,7 +166,7 @@ pub(super) async fn start_as_release(
             .with_hint(error.hint().unwrap_or_default().to_owned())
     })?;
     let profile = NodeProfile { settings, locality: options.locality, peers: options.peers, budget };
-    let opened = storage::open(options.storage.clone(), OpenPurpose::Node, release, budget, &runtime).await?;
+    let opened = storage::open(storage, OpenPurpose::Node, release, budget, &runtime).await?;
     if holds {
         opened.place.withhold_version(release)?;
     }
@@ -349,6 +352,7 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
         network_guard,
         threads,
         place: kept,
+        own_runtime: OnceLock::new(),
     };
     let running = Arc::new(running);
     let known = InitialNodeState {
@@ -524,6 +528,7 @@ async fn connect(
         #[cfg(feature = "http")]
         catch_up: Default::default(),
         ordered: Arc::default(),
+        handles: Arc::default(),
         budget: profile.budget,
         gateway: OnceLock::new(),
         draining: dispatch.draining.clone(),

@@ -7,6 +7,7 @@
 //! It can be opened again once the handles in here are dropped too. Only its last memtable is freed later.
 
 use super::storage::NodeMetadataStore;
+use super::threads::OwnRuntime;
 use crate::node::health::work::WorkCounters;
 use parking_lot::Mutex;
 use quorate_net::Transport;
@@ -16,7 +17,7 @@ use quorate_storage::{Engine, Error, StoreHandle};
 use quorate_txn::participant::Participants;
 use quorate_txn::transaction::Client;
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
@@ -89,6 +90,8 @@ pub(crate) struct RunningNode {
     pub(in crate::node) threads: Mutex<Vec<JoinHandle<()>>>,
     /// The node's small files; `None` once the node has ended. Locked while one is written.
     pub(in crate::node) place: Mutex<Option<Arc<NodeMetadataStore>>>,
+    /// The runtime of the tasks, if it ends with the node.
+    pub(in crate::node) own_runtime: OnceLock<OwnRuntime>,
 }
 
 impl RunningNode {

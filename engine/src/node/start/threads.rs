@@ -4,12 +4,13 @@
 //! All threads but the engine's do short work that others wait for: a vote, an fsync, an answer. A commit wakes several of them,
 //! so they ask for short slices, and those of the engine for long ones ([`quorate_net::scheduler`]).
 
+use crate::error::{Error, ErrorKind};
 use quorate_net::scheduler::{increase_niceness, request_short_time_slices, with_long_slices};
 use quorate_types::interrupt::register_host_thread;
 use std::io;
 use std::num::NonZero;
 use std::thread::JoinHandle;
-use tokio::runtime::{Builder, Handle};
+use tokio::runtime::{Builder, Handle, Runtime};
 
 /// A niceness that gives a sixth of the CPU share of other threads.
 const BACKGROUND_NICENESS: i32 = 8;
@@ -79,6 +80,34 @@ pub(crate) fn spawn_prober_runtime(
     let runtime = Builder::new_current_thread().enable_time().build()?;
     let handle = runtime.handle().clone();
     Ok((handle, spawn(node, "probe", move || runtime.block_on(end))?))
+}
+
+/// A tokio runtime for the tasks of one node, in place of the program's. It may be dropped on any thread.
+#[derive(Debug)]
+pub(crate) struct OwnRuntime {
+    pub(crate) handle: Handle,
+    /// Taken by `drop`.
+    runtime: Option<Runtime>,
+}
+
+impl OwnRuntime {
+    pub(crate) fn start() -> Result<OwnRuntime, Error> {
+        let runtime = Builder::new_multi_thread().enable_all().thread_name("quorate").build().map_err(|error| {
+            Error::of_kind(ErrorKind::Io, format!("cannot start threads: {error}")).with_source(error)
+        })?;
+        Ok(OwnRuntime { handle: runtime.handle().clone(), runtime: Some(runtime) })
+    }
+}
+
+impl Drop for OwnRuntime {
+    fn drop(&mut self) {
+        // Dropping a runtime waits for its threads, which tokio forbids inside a runtime.
+        if Handle::try_current().is_ok()
+            && let Some(runtime) = self.runtime.take()
+        {
+            runtime.shutdown_background();
+        }
+    }
 }
 
 /// The node and the role of a thread with this name, if it was started here.

@@ -15,6 +15,7 @@ use super::execution::{AttemptResult, ExecuteMode, Execution, StartedStatement};
 use super::prepared::{CachedPlan, Prepared};
 use crate::error::Error;
 use crate::session::Session;
+use crate::session::transaction::admit::AdmissionPass;
 use crate::session::transaction::begin::StartMode;
 use crate::sql::types::Value;
 use futures::future::{Either, ready};
@@ -22,6 +23,7 @@ use quorate_net::runtime::{Instant, box_in_place};
 use quorate_planner::plan::PlanBody;
 use quorate_txn::jobs::JobListingGuard;
 use quorate_txn::{FirstOperation, WriteMark};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 /// The state of one attempt.
@@ -59,6 +61,13 @@ pub(in crate::session) enum AttemptStep {
     Over(Execution),
 }
 
+/// A statement whose next step must wait. It borrows nothing.
+pub(crate) struct PausedStatement {
+    pass: AdmissionPass,
+    /// The first attempt, if plain calls have begun it.
+    begun: Option<(StatementAttempt, AttemptStep)>,
+}
+
 impl Prepared {
     /// The first operation of a transaction that begins with it.
     pub(super) fn first_operation(&self, alone: bool) -> FirstOperation {
@@ -78,6 +87,50 @@ impl Session {
         params: &'s [Value],
         mode: ExecuteMode,
     ) -> StartedStatement<'s> {
+        match self.run_plain_steps(prepared, params, mode) {
+            ControlFlow::Break(result) => Either::Left(ready(result)),
+            ControlFlow::Continue(paused) => {
+                Either::Right(box_in_place(move || self.run_waiting_steps(prepared, params, mode, paused)))
+            }
+        }
+    }
+
+    /// Like [`Session::start_statement`] in autocommit mode, for a caller whose future must own the session. That
+    /// future calls [`Session::resume_statement`], unless the statement is over.
+    pub(crate) fn start_without_future(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: &[Value],
+    ) -> ControlFlow<Result<Execution, Error>, Option<PausedStatement>> {
+        self.begin_statement();
+        let mode = ExecuteMode::Autocommit;
+        let is_refused = self.standalone_mode(&prepared.statement.kind, mode).is_err();
+        if is_refused || self.needs_param_import(prepared) || !prepared.needs_plan() {
+            return ControlFlow::Continue(None);
+        }
+        self.run_plain_steps(prepared, params, mode).map_continue(Some)
+    }
+
+    /// Runs the rest of a statement that [`Session::start_without_future`] has begun.
+    pub(crate) async fn resume_statement(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: &[Value],
+        paused: Option<PausedStatement>,
+    ) -> Result<Execution, Error> {
+        match paused {
+            Some(paused) => self.run_waiting_steps(prepared, params, ExecuteMode::Autocommit, paused).await,
+            None => self.execute_within_deadline(prepared, params, ExecuteMode::Autocommit).await,
+        }
+    }
+
+    /// Takes a statement that has a plan as far as it goes without waiting.
+    fn run_plain_steps(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: &[Value],
+        mode: ExecuteMode,
+    ) -> ControlFlow<Result<Execution, Error>, PausedStatement> {
         self.begin_measurement(prepared);
         let pass = self.take_admission_pass();
         let mut begun = None;
@@ -89,19 +142,27 @@ impl Session {
                     self.return_admission_pass(pass);
                     let result = Ok(execution);
                     self.record_statement_result(&result);
-                    return Either::Left(ready(result));
+                    return ControlFlow::Break(result);
                 }
                 step => begun = Some((attempt, step)),
             }
         }
-        Either::Right(box_in_place(move || async move {
-            let result = self.run_admitted(prepared, params, mode, pass, begun).await;
-            if let Err(error) = &result {
-                self.audit_statement_error(prepared, error);
-            }
-            self.record_statement_result(&result);
-            result
-        }))
+        ControlFlow::Continue(PausedStatement { pass, begun })
+    }
+
+    async fn run_waiting_steps(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        params: &[Value],
+        mode: ExecuteMode,
+        paused: PausedStatement,
+    ) -> Result<Execution, Error> {
+        let result = self.run_admitted(prepared, params, mode, paused.pass, paused.begun).await;
+        if let Err(error) = &result {
+            self.audit_statement_error(prepared, error);
+        }
+        self.record_statement_result(&result);
+        result
     }
 
     /// Whether nothing has to be refused, ended or set up before the first attempt.

@@ -24,7 +24,7 @@ use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
 use quorate_storage::Span;
 use quorate_txn::admission::AdmissionTicket;
-use quorate_txn::{Isolation, Transaction, TxnAge, WriteMark};
+use quorate_txn::{Isolation, RetryReason, Transaction, TxnAge, WriteMark};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::Arc;
@@ -79,6 +79,8 @@ pub struct TransactionBlock {
     pub overlay: bool,
     /// None of its results is revealed before it is committed; see [`quorate_txn::TxnOptions::speculative`].
     pub speculative: bool,
+    /// An attempt was aborted after a speculative read that could not be confirmed.
+    pub(super) has_refuted_read: bool,
     /// Statements that have run.
     pub statements: u64,
     /// The age kept from an aborted attempt.
@@ -160,6 +162,7 @@ impl Session {
             unguarded: Vec::new(),
             overlay: false,
             speculative: false,
+            has_refuted_read: false,
             statements: 0,
             start: None,
             streams: BTreeMap::new(),
@@ -199,9 +202,10 @@ impl Session {
     #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<(), Error> {
         let watch = self.outage_watch();
-        match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            Some(txn) => watch.run(pin!(txn.confirm_speculation())).await,
-            None => Ok(()),
+        match &mut self.block {
+            Some(block) if block.has_refuted_read => Err(quorate_txn::Error::Retry(RetryReason::ReadConflict).into()),
+            Some(TransactionBlock { txn: Some(txn), .. }) => watch.run(pin!(txn.confirm_speculation())).await,
+            _ => Ok(()),
         }
     }
 
@@ -231,6 +235,11 @@ impl Session {
             block.statements += 1;
             block.has_write_conflict |= is_write_conflict(error);
             return self.release_unneeded_locks().await;
+        }
+        // The caller has seen the speculative reads, which cannot be confirmed once the attempt is gone.
+        let may_have_speculated = block.speculative && block.txn.as_ref().is_some_and(|txn| !txn.is_deferred());
+        if may_have_speculated && !error.is_retryable() && self.confirm().await.is_err() {
+            self.block.iter_mut().for_each(|block| block.has_refuted_read = true);
         }
         self.abort_attempt().await;
         if self.block.as_ref().is_some_and(|block| !block.explicit) {

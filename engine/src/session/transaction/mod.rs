@@ -20,7 +20,7 @@
 //! | `token.rs` | commit tokens, by which a client finds out how a COMMIT ended |
 //! | `commit_trace.rs` | SHOW COMMIT TRACE |
 
-mod admit;
+pub(super) mod admit;
 mod announce;
 pub(super) mod begin;
 pub(super) mod block;

@@ -135,7 +135,7 @@ impl Session {
                     block.overlay = overlay;
                 }
             }
-            None if first => {
+            None if first && !block.has_refuted_read => {
                 // The attempt is gone; the transaction goes on as a new one of the same age.
                 block.statements = 0;
             }
