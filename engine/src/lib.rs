@@ -42,6 +42,7 @@ mod job;
 pub mod node;
 mod past;
 pub mod server;
+#[doc(hidden)]
 pub mod session;
 pub mod sql;
 mod subscription;

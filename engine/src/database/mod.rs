@@ -67,7 +67,8 @@ mod session;
 mod statement;
 mod transaction;
 
-pub use crate::session::Notification;
+#[doc(inline)]
+pub use crate::session::{CancelHandle, ColumnDesc, Notice, Notification, Severity, TransactionStatus};
 pub use builder::Builder;
 pub use changes::{Change, ChangeOp, Changes, Commit, Cursor};
 pub use from_row::{ColumnMap, FromRow};

@@ -56,6 +56,7 @@ pub use health::outage::Outage;
 pub use health::outage::OutageReport;
 #[doc(hidden)]
 pub use health::{Health, StatusWarnings, Voters};
+#[doc(hidden)]
 pub use membership::TokenStatus;
 #[doc(hidden)]
 pub use membership::forming::Forming;
@@ -64,15 +65,19 @@ pub use membership::forming::{Formed, MemberList};
 pub use membership::gate::raft_messages;
 pub use membership::recover::{Recovery, RecoveryPlan};
 pub use memory::MemoryBudget;
-pub use options::{MemoryStorage, Network, NodeOptions, Storage};
+#[doc(hidden)]
+pub use options::MemoryStorage;
+pub use options::{Network, NodeOptions, Storage};
 pub use placement::Locality;
 #[doc(hidden)]
 pub use quorate_exec::audit::AUDIT_TARGET;
 pub use quorate_net::token::JoinToken;
 pub use settings::ClusterSettings;
+#[doc(hidden)]
 pub use snapshots::RAFT as RAFT_MESSAGE;
 #[doc(hidden)]
 pub use start::machine::Process;
+#[doc(hidden)]
 pub use start::simulated::Simulated;
 pub(crate) use start::threads::OwnRuntime;
 
@@ -267,6 +272,7 @@ impl Node {
     }
 
     /// The gateway that this node's sessions share.
+    #[doc(hidden)]
     #[must_use]
     pub fn gateway(&self) -> Arc<Gateway> {
         self.gateway.clone()
@@ -331,12 +337,14 @@ impl Node {
     ///
     /// # Errors
     /// The catalog cannot be read now.
+    #[doc(hidden)]
     #[crate::boxed]
     pub async fn has_valid_token(&self) -> Result<bool> {
         Ok(self.inner.membership.tokens().await?.iter().any(|token| token.state == "valid"))
     }
 
     /// The node's store, for tools that look below SQL.
+    #[doc(hidden)]
     #[must_use]
     pub fn store(&self) -> &StoreHandle {
         &self.inner.running.store
@@ -344,35 +352,41 @@ impl Node {
 
     /// Holds the next commit over several ranges that this node coordinates, between its votes and its outcome, until
     /// [`Node::release_commits`]: to watch what the others do then.
+    #[doc(hidden)]
     pub fn hold_next_commit(&self) {
         self.gateway.client.coordinator().commit_pause().arm();
     }
 
     /// Waits for a commit to be held, and returns its transaction; `None` once nothing is to be held.
+    #[doc(hidden)]
     pub async fn held_commit(&self) -> Option<String> {
         let held = self.gateway.client.coordinator().commit_pause().wait_until_paused().await;
         held.map(|attempt| attempt.to_string())
     }
 
     /// Lets a held commit continue.
+    #[doc(hidden)]
     pub fn release_commits(&self) {
         self.gateway.client.coordinator().commit_pause().release();
     }
 
     /// How long the ranges that this node leads keep rows after they were changed or deleted, from now on
     /// ([`NodeOptions::retention`]); `None`: for ever.
+    #[doc(hidden)]
     pub fn retain(&self, retention: Option<std::time::Duration>) {
         self.gateway.client.set_retention(retention);
     }
 
     /// After how long a silent node counts as dead for this one, from now on and until the cluster's
     /// setting `dead_node_timeout` changes. It matters while this node is the planner.
+    #[doc(hidden)]
     pub fn replace_after(&self, silence: std::time::Duration) {
         self.inner.members.set_dead_node_timeout(silence);
         self.inner.running.participants.set_dead_node_timeout(silence);
     }
 
     /// Gives the leadership of a range to another node, if both are able to. The locks held in the range are kept.
+    #[doc(hidden)]
     #[crate::boxed]
     pub async fn hand_over(&self, range: u64, to: u64) {
         let (range, to) = (quorate_storage::RangeId(range), quorate_storage::NodeId(to));
@@ -402,6 +416,7 @@ impl Node {
     /// Resolves with the caller's address once a node of another cluster has dialled this one. If this cluster was just
     /// created, that suggests that this node is a member of the other cluster whose directory is missing. The caller is
     /// not authenticated.
+    #[doc(hidden)]
     pub async fn dialled_by_another_cluster(&self) -> SocketAddr {
         let mut stranger = self.inner.stranger.clone();
         let from = stranger.wait_for(Option::is_some).await.ok().and_then(|last| last.map(|last| last.from));

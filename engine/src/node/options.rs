@@ -27,6 +27,7 @@ pub enum Storage {
     /// In this process; gone when it ends.
     Memory,
     /// In memory that outlives the node, so that it can be started again (demonstrations, crash tests).
+    #[doc(hidden)]
     Held(Arc<MemoryStorage>),
     /// In a directory, durable.
     Directory(PathBuf),

@@ -74,6 +74,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::start`].
+    #[doc(hidden)]
     #[crate::boxed]
     pub async fn start_simulated(simulated: Simulated) -> Result<Node> {
         Node::start_simulated_in(simulated, Locality::default()).await
@@ -83,6 +84,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::start`].
+    #[doc(hidden)]
     #[crate::boxed]
     pub async fn start_simulated_in(simulated: Simulated, locality: Locality) -> Result<Node> {
         let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
@@ -154,6 +156,7 @@ impl Node {
     ///
     /// # Errors
     /// The catalog cannot be written now.
+    #[doc(hidden)]
     #[crate::boxed]
     pub async fn enrol(&self) -> Result<u64> {
         Ok(self.inner.membership.enrol().await?.0)
