@@ -25,6 +25,7 @@
 //! | `fixtures` | handles on other SQL databases, and temporary copies of one |
 //! | `changes` | the feed of changes |
 //! | `notifications` | LISTEN as a stream |
+//! | `serve` | a URL for clients of the PostgreSQL protocol |
 //! | `convert` | types of other crates, both ways |
 //! | `blocking` | all of it without `async` |
 //!
@@ -63,6 +64,7 @@ mod pool;
 mod retry;
 mod row;
 mod rows;
+mod serve;
 mod session;
 mod statement;
 mod transaction;
@@ -85,6 +87,7 @@ pub use retry::{AsyncFunc, Isolation, RetryHook, TxOptions};
 pub use row::Fields;
 pub use row::{ColumnIndex, Row};
 pub use rows::Rows;
+pub(crate) use serve::ServedUrls;
 pub use session::Session;
 pub use statement::{Statement, ToStatement};
 pub use transaction::Transaction;

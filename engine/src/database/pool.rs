@@ -148,7 +148,11 @@ impl ConnectionPool {
     pub(super) async fn close(&self) -> Result<()> {
         let _closing = self.closing.lock().await;
         let gateway = self.gateway();
+        let served = self.with_open(|open| open.node.served.clone());
         self.closed.cancel();
+        if let Ok(served) = served {
+            served.close(self).await;
+        }
         let owned = self.owned.lock().take();
         match (owned, gateway) {
             (Some(node), _) => return node.shutdown().await,

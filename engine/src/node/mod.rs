@@ -24,6 +24,7 @@
 //! | `membership/` | joining, the cluster version, rejoining after lost data, recovery from a lost quorum |
 //! | `placement/` | moves, splits and merges ranges |
 //! | `health/` | finds sick nodes and cut links; status, metrics and warnings for operators; the scrub and CHECK |
+//! | `private.rs` | listeners with secrets of their own: for a URL, and for visitors of the directory |
 //! | `faults.rs` | cut links and a slow disk on purpose |
 //! | `upkeep/` | periodic work: ticks, the address book, old versions, certificates, disk space |
 //! | `settings.rs`, `passwords.rs`, `isolation.rs`, `audit.rs`, `oracle_lease.rs` | the settings of the cluster |
@@ -43,6 +44,7 @@ mod options;
 mod oracle_lease;
 mod passwords;
 mod placement;
+mod private;
 mod settings;
 mod snapshots;
 mod start;
@@ -70,6 +72,8 @@ pub use options::MemoryStorage;
 pub use options::{Network, NodeOptions, Storage};
 pub use placement::Locality;
 #[doc(hidden)]
+pub use private::PrivateListener;
+#[doc(hidden)]
 pub use quorate_exec::audit::AUDIT_TARGET;
 pub use quorate_net::token::JoinToken;
 pub use settings::ClusterSettings;
@@ -81,7 +85,7 @@ pub use start::machine::Process;
 pub use start::simulated::Simulated;
 pub(crate) use start::threads::OwnRuntime;
 
-use crate::database::HandleRegistry;
+use crate::database::{HandleRegistry, ServedUrls};
 use crate::error::{Error, Result};
 use crate::session::Gateway;
 use membership::Membership;
@@ -115,6 +119,8 @@ use tokio_util::sync::CancellationToken;
 pub struct Node {
     inner: Arc<NodeInner>,
     gateway: Arc<Gateway>,
+    /// Outside of `inner`, which the listeners themselves keep alive.
+    pub(crate) served: Arc<ServedUrls>,
 }
 
 /// The state that the tasks of a node share.
@@ -171,6 +177,8 @@ pub(crate) struct NodeInner {
     draining: CancellationToken,
     /// Whether another node has asked this one to drain, and waits for the answer.
     is_asked_to_drain: AtomicBool,
+    /// Held while the listener for visitors starts.
+    visitors: tokio::sync::Mutex<private::VisitorSlot>,
     running: NodeGuard,
 }
 

@@ -5,7 +5,7 @@
 
 use super::descriptors::{self, FdClientAllowance};
 use super::hosting::connection_task;
-use super::login::ClientAdmission;
+use super::login::{ClientAdmission, SecretLogin};
 use super::options::ServerOptions;
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
@@ -13,7 +13,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use quorate_exec::cluster::TrustPolicy;
 use quorate_net::runtime::JoinHandle;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -83,6 +83,12 @@ impl Listener {
         Listener::serve(Ports { direct, proxy }, entry)
     }
 
+    /// Listens on a free loopback port, for clients that know one of these secrets.
+    pub(crate) fn bind_private(gateway: Arc<Gateway>, secrets: Vec<SecretLogin>) -> Result<Listener> {
+        let direct = bind_port((Ipv4Addr::LOCALHOST, 0).into())?;
+        Listener::serve(Ports { direct, proxy: None }, ClientAdmission::private(gateway, secrets))
+    }
+
     fn serve(ports: Ports, entry: ClientAdmission) -> Result<Listener> {
         let address = ports.direct.local_addr()?;
         let proxy_address = ports.proxy.as_ref().map(TcpListener::local_addr).transpose()?;
@@ -141,8 +147,18 @@ impl Listener {
         if runtime.timeout(SHUTDOWN_GRACE, &mut task).await.is_some() {
             return;
         }
-        shared.drop_connections.cancel();
-        if let Err(error) = task.await {
+        self.task = Some(task);
+        self.abort().await;
+    }
+
+    /// Cuts all connections off at once. No task is left when this returns.
+    pub(crate) async fn abort(mut self) {
+        self.shared.stop_accepting.cancel();
+        self.shared.entry.registry.terminate_all();
+        self.shared.drop_connections.cancel();
+        if let Some(task) = self.task.take()
+            && let Err(error) = task.await
+        {
             tracing::error!(%error, "the SQL listener ended badly");
         }
     }

@@ -22,6 +22,7 @@
 //!
 //! Clients of a loopback listener are trusted, unless it or the cluster requires passwords. On other addresses every client
 //! needs a password, and other machines TLS; access rules in the format of `pg_hba.conf` narrow that.
+//! A private listener, as that of [`crate::Database::serve`], admits only clients that know one of its own secrets.
 //!
 //! Invariant: bytes of a client never panic. Beyond a small buffer each way, their memory is charged to the session.
 //! Invariant: a connection that panics ends alone.
@@ -54,6 +55,7 @@ mod socket;
 
 pub use descriptors::raise_file_limit;
 pub use listener::Listener;
+pub(crate) use login::SecretLogin;
 #[doc(hidden)]
 pub use login::serve_simulated;
 #[cfg(feature = "http")]

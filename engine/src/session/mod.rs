@@ -89,8 +89,8 @@ pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, 
 pub(crate) use sender::{CreateSlotRequest, SlotSnapshotAction};
 pub use state::{Session, StartupParams, TransactionStatus};
 pub(crate) use statement::declared::{DeclaredTypes, column_type};
-pub use statement::execution::{ExecuteMode, Execution};
 pub(crate) use statement::execution::failed_transaction_error;
+pub use statement::execution::{ExecuteMode, Execution};
 pub(crate) use statement::named::StatementCharge;
 pub use statement::prepared::Prepared;
 pub(crate) use statement::prepared::QueryKind;

@@ -125,6 +125,8 @@ pub struct Session {
     pub(super) has_kept_block: bool,
     /// The catalog that the access rules were checked with, until the next step of the login takes it.
     pub(super) login_catalog: Option<Arc<CatalogView>>,
+    /// Whether the session may start as a role without LOGIN, because the node itself has chosen that role.
+    pub(crate) waives_login_attribute: bool,
     /// Counts transactions, so that a COPY knows whether its own is still open.
     pub(super) serial: u64,
     /// Values of named types are exchanged as they are stored, not as text.
@@ -206,6 +208,7 @@ impl Session {
             told_token: None,
             has_kept_block: false,
             login_catalog: None,
+            waives_login_attribute: false,
             serial: 0,
             stored_values: false,
             streams: 0,
@@ -231,7 +234,7 @@ impl Session {
         let role = view.role_named(&self.user).cloned().ok_or_else(|| {
             Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, format!("role \"{}\" does not exist", self.user))
         })?;
-        if !role.login {
+        if !role.login && !self.waives_login_attribute {
             return Err(Error::new(
                 SqlState::INVALID_AUTHORIZATION_SPECIFICATION,
                 format!("role \"{}\" is not permitted to log in", self.user),

@@ -16,6 +16,7 @@
 mod backup;
 mod changes;
 mod driver;
+mod serve;
 
 pub use changes::Changes;
 

@@ -533,6 +533,7 @@ async fn connect(
         gateway: OnceLock::new(),
         draining: dispatch.draining.clone(),
         is_asked_to_drain: false.into(),
+        visitors: Default::default(),
         running,
     });
     let mut stored = place.settings()?;
@@ -563,7 +564,7 @@ async fn connect(
     tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
     tasks.spawn_long_running(crate::job::run_jobs(Arc::downgrade(&gateway)));
     dispatch.attach_node(Arc::downgrade(&inner), gateway.backends.clone());
-    Ok(Node { inner, gateway })
+    Ok(Node { inner, gateway, served: Arc::default() })
 }
 
 /// The ranges of a new cluster, all on its first node.

@@ -5,6 +5,7 @@
 //!   loopback listener   admitted, unless passwords are required   cannot connect
 //!   other listener      password                                  TLS and password
 //!   through a balancer  TLS and password                          TLS and password
+//!   private listener    one of its own secrets                    cannot connect
 //! ```
 //! A pooler or a tunnel makes every client look local, so a listener that others can reach admits none without a
 //! password. If the cluster has access rules, the matching rule decides between a password, a certificate and a
@@ -14,6 +15,7 @@ use super::certificate::ServerCertificates;
 use super::client_certificate::ClientAuthorities;
 use super::password::{PasswordAuthenticator, UnverifiedLogin};
 use super::pending::{PendingLogin, PendingLogins};
+use super::secret::SecretLogin;
 use super::startup::{ClientOrigin, ConnectionPurpose, NewClient, StartupParameters};
 use crate::error::{Error, ErrorKind, SqlState};
 use crate::server::connection::{ClientConnection, send_fatal_error};
@@ -55,6 +57,8 @@ pub(in crate::server) struct ClientAdmission {
     /// The networks from which the PROXY protocol is accepted.
     balancers: Vec<IpNetwork>,
     passwords: PasswordAuthenticator,
+    /// The only logins of a private listener; `None` for any other.
+    secrets: Option<Vec<SecretLogin>>,
     /// The trust in clients that come through no load balancer.
     pub(in crate::server) trust: TrustPolicy,
     /// The address that the listener is bound to.
@@ -82,25 +86,37 @@ struct OpenedConnection {
 #[doc(hidden)]
 #[crate::boxed]
 pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgclient::ByteStream>) {
-    let options = ServerOptions::default();
-    let entry = ClientAdmission {
-        registry: Arc::new(ConnectionRegistry::new(&options)),
-        pending: PendingLogins::new(gateway.runtime.clone()),
-        certificates: None,
-        authorities: None,
-        balancers: Vec::new(),
-        passwords: PasswordAuthenticator::new(gateway.clone()),
-        trust: TrustPolicy::Always,
-        address: Ipv4Addr::UNSPECIFIED.into(),
-        gateway,
-        options,
-    };
+    let entry = ClientAdmission::plain(gateway, Ipv4Addr::UNSPECIFIED, TrustPolicy::Always);
     let place = entry.reserve_place().await;
     let served = entry.receive(NewClient::local(stream), place, FdClientAllowance::UNLIMITED);
     quorate_types::interrupt::allow_thread_handover(served).await;
 }
 
 impl ClientAdmission {
+    /// An admission with the default options, and without TLS.
+    fn plain(gateway: Arc<Gateway>, address: Ipv4Addr, trust: TrustPolicy) -> ClientAdmission {
+        let options = ServerOptions::default();
+        ClientAdmission {
+            registry: Arc::new(ConnectionRegistry::new(&options)),
+            pending: PendingLogins::new(gateway.runtime.clone()),
+            certificates: None,
+            authorities: None,
+            balancers: Vec::new(),
+            passwords: PasswordAuthenticator::new(gateway.clone()),
+            secrets: None,
+            trust,
+            address: address.into(),
+            gateway,
+            options,
+        }
+    }
+
+    /// The admission of a private listener.
+    pub(in crate::server) fn private(gateway: Arc<Gateway>, secrets: Vec<SecretLogin>) -> ClientAdmission {
+        let plain = ClientAdmission::plain(gateway, Ipv4Addr::LOCALHOST, TrustPolicy::Never);
+        ClientAdmission { secrets: Some(secrets), ..plain }
+    }
+
     /// The admission of a listener on `address`, with its certificates loaded.
     pub(in crate::server) async fn new(
         address: SocketAddr,
@@ -139,6 +155,7 @@ impl ClientAdmission {
             authorities,
             balancers,
             passwords: PasswordAuthenticator::new(gateway.clone()),
+            secrets: None,
             trust,
             address: address.ip(),
             gateway,
@@ -261,13 +278,13 @@ impl ClientAdmission {
         if wish.newer_minor || !wish.unsupported.is_empty() {
             output.negotiate_protocol_version(&wish.unsupported);
         }
-        let params = StartupParams {
-            user: wish.user.clone(),
-            database: wish.database.clone(),
-            settings: wish.settings,
-            process_id: 0,
-        };
+        let secret = self.secret_of(&wish.user);
+        let mut settings = secret.map(|secret| secret.settings.clone()).unwrap_or_default();
+        settings.extend(wish.settings);
+        let params =
+            StartupParams { user: wish.user.clone(), database: wish.database.clone(), settings, process_id: 0 };
         let mut session = Session::new(self.gateway.clone(), params);
+        session.waives_login_attribute = secret.is_some_and(|secret| secret.waives_login_attribute);
         let origin = &client.origin;
         let peer = ClientPeer { client: origin.from, server_port: origin.at.port(), uses_tls: origin.shown.is_some() };
         session.set_peer(peer, origin.at.ip());
@@ -316,6 +333,10 @@ impl ClientAdmission {
         self.registry.register(standing, session.cancel_handle(), &self.gateway.runtime)
     }
 
+    fn secret_of(&self, role: &str) -> Option<&SecretLogin> {
+        self.secrets.iter().flatten().find(|secret| secret.role == role)
+    }
+
     /// Returns once the client has authenticated, with PostgreSQL's name of the method.
     async fn authenticate(
         &self,
@@ -325,10 +346,35 @@ impl ClientAdmission {
         input: &mut MessageReader,
         output: &mut MessageWriter,
     ) -> ConnectionResult<&'static str> {
-        let origin = &client.origin;
+        if self.secrets.is_none()
+            && let Some(method) = self.method_without_password(role, &client.origin, session).await?
+        {
+            return Ok(method);
+        }
+        let checked = pin!(async {
+            let verifier = match self.secret_of(role) {
+                Some(secret) => secret.verifier(),
+                // The client cannot know a new secret, so any other role fails as a wrong password does.
+                None if self.secrets.is_some() => SecretLogin::new(role, &self.gateway.runtime).verifier(),
+                None => self.passwords.stored_verifier(role, session).await.map_err(Disconnect::Fatal)?,
+            };
+            let claim = UnverifiedLogin { role, origin: &client.origin, pending: &client.pending };
+            self.passwords.check(&claim, verifier, input, output).await
+        });
+        self.while_pending(client.deadline, &client.pending, checked).await??;
+        Ok("scram-sha-256")
+    }
+
+    /// The method that admits a client without a password; `None` if the client must be asked for one.
+    async fn method_without_password(
+        &self,
+        role: &str,
+        origin: &ClientOrigin,
+        session: &mut Session,
+    ) -> ConnectionResult<Option<&'static str>> {
         let trust = if origin.is_proxied { TrustPolicy::Never } else { self.trust };
         let needs_password = match trust {
-            TrustPolicy::Always => return Ok("trust"),
+            TrustPolicy::Always => return Ok(Some("trust")),
             TrustPolicy::Never => true,
             TrustPolicy::AsTheCluster => {
                 let required = self.gateway.cluster.requires_password().await;
@@ -343,12 +389,12 @@ impl ClientAdmission {
             certificate_name: origin.certificate_name.clone(),
         };
         match session.check_hba_rules(connection).await.map_err(Disconnect::Fatal)? {
-            Some(AuthMethod::Certificate) => return Ok("cert"),
-            None if !needs_password => return Ok("trust"),
+            Some(AuthMethod::Certificate) => return Ok(Some("cert")),
+            None if !needs_password => return Ok(Some("trust")),
             Some(AuthMethod::Password) | None => {}
         }
 
-        // Ask for the password.
+        // A password from another machine needs TLS.
         if origin.shown.is_none() && !origin.is_local() {
             let message =
                 format!("connections from other machines need TLS: host \"{}\", user \"{role}\"", origin.from.ip());
@@ -356,10 +402,7 @@ impl ClientAdmission {
             let error = Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, message);
             return Err(Disconnect::Fatal(error.with_hint(hint)));
         }
-        let claim = UnverifiedLogin { role, origin, pending: &client.pending };
-        let checked = pin!(self.passwords.check(&claim, session, input, output));
-        self.while_pending(client.deadline, &client.pending, checked).await??;
-        Ok("scram-sha-256")
+        Ok(None)
     }
 }
 

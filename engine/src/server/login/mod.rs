@@ -7,6 +7,7 @@
 //!                   certificate.rs (the one that clients are shown)   client_certificate.rs (those that they show)
 //!   access rules  the method by which this client may log in, if there are rules (`quorate_exec::hba`)
 //!   password.rs   the exchange of scram.rs; throttle.rs slows down guessing
+//!                   secret.rs (in place of rules and passwords, on a private listener)
 //! ```
 //!
 //! Invariant: a client that has not logged in can send only small messages.
@@ -19,11 +20,13 @@ mod password;
 mod pending;
 mod proxy;
 mod scram;
+mod secret;
 mod startup;
 mod throttle;
 
 pub(super) use admission::ClientAdmission;
 pub use admission::serve_simulated;
+pub(crate) use secret::SecretLogin;
 #[cfg(feature = "http")]
 pub(crate) use {
     certificate::{LoadedCertificate, ServerCertificates},

@@ -48,19 +48,21 @@ impl PasswordAuthenticator {
         PasswordAuthenticator { gateway, attempts, secret: OnceCell::new() }
     }
 
-    /// Returns once the client has proved that it knows the password of its role.
+    /// The verifier of a role's password in the catalog, or an invented one.
+    pub(super) async fn stored_verifier(&self, role: &str, session: &mut Session) -> Result<Verifier> {
+        let invented = self.mock_verifier(role).await.map_err(|error| self.gateway.client_facing_error(error))?;
+        let verifier = session.password_verifier().await?;
+        Ok(verifier.as_deref().and_then(password::read).unwrap_or(invented))
+    }
+
+    /// Returns once the client has proved that it knows the password behind `verifier`.
     pub(super) async fn check(
         &self,
         claim: &UnverifiedLogin<'_>,
-        session: &mut Session,
+        verifier: Verifier,
         input: &mut MessageReader,
         output: &mut MessageWriter,
     ) -> ConnectionResult<()> {
-        let told = |error| Disconnect::Fatal(self.gateway.client_facing_error(error));
-        let invented = self.mock_verifier(claim.role).await.map_err(told)?;
-        let verifier = session.password_verifier().await.map_err(Disconnect::Fatal)?;
-        let verifier = verifier.as_deref().and_then(password::read).unwrap_or(invented);
-
         let certificate_hash = claim.origin.shown.as_ref().and_then(|shown| shown.binding.as_deref());
         output.authentication_sasl(scram::mechanisms(certificate_hash));
         output.flush().await?;

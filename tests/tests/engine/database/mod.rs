@@ -9,6 +9,7 @@ mod fixtures;
 mod lifecycle;
 mod outcome;
 mod reuse;
+mod serve;
 mod values;
 
 use futures::FutureExt;
