@@ -260,6 +260,11 @@ impl ConnectionState {
         }
     }
 
+    /// See [`Session::reset_constraint_modes`].
+    pub(super) fn reset_constraint_modes(&mut self) {
+        self.session.reset_constraint_modes();
+    }
+
     /// See [`Session::speculate`].
     pub(super) fn speculate(&mut self) {
         self.session.speculate();

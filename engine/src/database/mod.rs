@@ -25,6 +25,7 @@
 //! | `fixtures` | handles on other SQL databases, and temporary copies of one |
 //! | `changes` | the feed of changes |
 //! | `notifications` | LISTEN as a stream |
+//! | `migrations` | a list of steps, each applied once |
 //! | `serve` | a URL for clients of the PostgreSQL protocol |
 //! | `convert` | types of other crates, both ways |
 //! | `blocking` | all of it without `async` |
@@ -54,6 +55,7 @@ mod from_row;
 mod from_value;
 mod handle;
 mod into_value;
+mod migrations;
 mod named;
 mod nested;
 mod node;

@@ -91,6 +91,12 @@ impl Transaction {
         }
     }
 
+    /// See [`crate::session::Session::reset_constraint_modes`].
+    pub(super) async fn reset_constraint_modes(&self) -> Result<()> {
+        self.call.connection.lock().await?.reset_constraint_modes();
+        Ok(())
+    }
+
     /// Allows speculative reads: nothing read may leave the closure before the commit or [`Transaction::confirm_speculative_reads`] has
     /// succeeded.
     pub(super) async fn allow_speculative_reads(&self) -> Result<()> {

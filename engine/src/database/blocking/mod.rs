@@ -16,6 +16,7 @@
 mod backup;
 mod changes;
 mod driver;
+mod migrations;
 mod serve;
 
 pub use changes::Changes;

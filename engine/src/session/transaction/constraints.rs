@@ -37,6 +37,13 @@ impl Session {
         result.map(|()| CommandTag::new("SET CONSTRAINTS"))
     }
 
+    /// Gives all constraints their declared modes again, for which SQL has no statement. Does nothing while checks are open.
+    pub(crate) fn reset_constraint_modes(&mut self) {
+        if !self.deferred.has_checks() {
+            self.deferred.clear();
+        }
+    }
+
     async fn set_constraints_deferred(&mut self, names: &[ConstraintName], deferred: bool) -> Result<(), Error> {
         self.ensure_transaction().await?;
         let env = self.env(Vec::new())?;

@@ -7,6 +7,7 @@ mod conversions;
 mod dropped_calls;
 mod fixtures;
 mod lifecycle;
+mod migrations;
 mod outcome;
 mod reuse;
 mod serve;
