@@ -71,6 +71,8 @@ impl Listener {
     /// trusted, unless [`ServerOptions::require_passwords`] or the cluster's `require_password` says otherwise. On others each
     /// client needs a password, and TLS if it comes from elsewhere; see [`Listener::first_password`].
     ///
+    /// `gateway` is `node.gateway()`. For clients inside the program, [`crate::Database::serve`] is shorter.
+    ///
     /// # Errors
     /// [`ErrorKind::Config`] for an address that others can reach if there is no certificate for TLS, and for names and files
     /// that do not yield one; [`ErrorKind::Io`] if the port is taken.

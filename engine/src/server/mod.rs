@@ -53,6 +53,7 @@ mod replication;
 mod simple;
 mod socket;
 
+#[doc(hidden)]
 pub use descriptors::raise_file_limit;
 pub use listener::Listener;
 pub(crate) use login::SecretLogin;
