@@ -52,13 +52,15 @@ use quorate_derive::boxed;
 
 #[cfg(feature = "blocking")]
 pub use database::blocking;
+#[doc(inline)]
+pub use database::convert;
 pub use database::{
-    AsyncFunc, Builder, ColumnMap, Database, FromRow, FromValue, IntoValue, Isolation, NamedParams, Params, Row, Rows,
-    Session, Statement, Transaction, TxOptions,
+    AsyncFunc, Builder, ColumnMap, Database, Executor, FromRow, FromValue, IntoValue, Isolation, NamedParams, Params,
+    PositionalParams, Row, Rows, Session, Statement, Transaction, TxOptions,
 };
 pub use error::{Error, ErrorKind, Result, SqlState};
 pub use node::Node;
-pub use quorate_derive::{FromRow, FromValue, IntoValue};
+pub use quorate_derive::{FromRow, FromValue, IntoValue, Params};
 #[doc(inline)]
 pub use quorate_types::error;
 pub use sql::types::Value;

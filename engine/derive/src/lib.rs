@@ -1,7 +1,7 @@
 //! Derive macros of the `quorate` crate.
 //!
 //! ```text
-//!  #[derive(FromRow)]                    columns are found by name, once per result
+//!  #[derive(FromRow, Params)]            columns are found by name, once per result
 //!  struct Account {
 //!      id: i64,                          column "id"
 //!      #[quorate(rename = "name")]
@@ -17,6 +17,8 @@
 //! Invariant: only paths below `::quorate`, `::core` and `::std` are named in what is generated.
 
 mod boxed;
+mod field;
+mod params;
 mod row;
 mod send_sync;
 mod value;
@@ -24,12 +26,30 @@ mod value;
 use proc_macro::TokenStream;
 use syn::{Attribute, DeriveInput, LitStr, parse_macro_input};
 
-/// Implements `quorate::FromRow` for a struct: fields by column name (`#[quorate(rename = "...")]` overrides it), or by
-/// position if they have no names.
+/// Implements `quorate::FromRow` for a struct: fields by column name, or by position if they have no names.
+///
+/// | `#[quorate(...)]` on a field | The field is |
+/// |---|---|
+/// | `rename = "name"` | read from the column of this name |
+/// | `default` | `Default::default()` if the result lacks its column |
+/// | `json` | read from JSON by serde; an `Option` is `None` for NULL |
+/// | `flatten` | a struct that reads its own columns; an `Option` is `None` if all of them are NULL |
+/// | `skip` | always `Default::default()` |
 #[proc_macro_derive(FromRow, attributes(quorate))]
 pub fn derive_from_row(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     row::expand(&input).unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
+/// Implements `quorate::Params` for a struct, and for a reference to it if its fields are `Clone`. Each field is the
+/// parameter `:name`, which a statement need not use.
+///
+/// The attributes are those of `FromRow`, so one struct can serve both ways. `None` in a field with `json` or `flatten`
+/// is written as NULL.
+#[proc_macro_derive(Params, attributes(quorate))]
+pub fn derive_params(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    params::expand(&input).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 
 /// Implements `quorate::FromValue` for an enum without fields, or for a struct around one value.

@@ -1,20 +1,18 @@
 //! `FromRow` for structs.
 
-use crate::attribute_value;
+use crate::field::{Field, Storage, fields_of};
 use proc_macro2::TokenStream as Tokens;
-use quote::quote;
-use syn::ext::IdentExt as _;
-use syn::{Data, DeriveInput, Field, Fields};
+use quote::{quote, quote_spanned};
+use syn::spanned::Spanned as _;
+use syn::{DeriveInput, Member};
 
 pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
-    let Data::Struct(data) = &input.data else {
-        return Err(syn::Error::new_spanned(&input.ident, "FromRow can be derived for structs only"));
-    };
-    let (resolve, build) = match &data.fields {
-        Fields::Named(fields) => by_field_name(fields.named.iter())?,
-        Fields::Unnamed(fields) => by_position(fields.unnamed.len()),
-        Fields::Unit => by_position(0),
-    };
+    let fields = fields_of(input, "FromRow")?;
+    let is_named = matches!(&input.data, syn::Data::Struct(data) if matches!(data.fields, syn::Fields::Named(_)));
+    let count = fields.iter().filter(|field| field.has_column()).count();
+    let resolve = if is_named { by_name(&fields) } else { quote!(::quorate::ColumnMap::by_position(columns, #count)) };
+    let members: Vec<&Member> = fields.iter().map(|field| &field.member).collect();
+    let values = fields.iter().enumerate().map(|(at, field)| read(field, &fields[..at]));
     let name = &input.ident;
     let (generics, arguments, bounds) = input.generics.split_for_impl();
     Ok(quote! {
@@ -24,39 +22,57 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
             }
 
             fn from_row(mut row: ::quorate::Row, map: &::quorate::ColumnMap) -> ::quorate::Result<Self> {
-                ::std::result::Result::Ok(#build)
+                <Self as ::quorate::FromRow>::from_fields(row.fields(), map)
             }
 
             fn from_fields(
                 mut row: ::quorate::database::Fields<'_>,
                 map: &::quorate::ColumnMap,
             ) -> ::quorate::Result<Self> {
-                ::std::result::Result::Ok(#build)
+                ::std::result::Result::Ok(Self { #(#members: #values),* })
             }
         }
     })
 }
 
-fn by_field_name<'a>(fields: impl Iterator<Item = &'a Field> + Clone) -> syn::Result<(Tokens, Tokens)> {
-    let columns = fields.clone().map(column_name).collect::<syn::Result<Vec<String>>>()?;
-    let idents = fields.map(|field| &field.ident);
-    let positions = 0..columns.len();
-    let resolve = quote! { ::quorate::ColumnMap::by_name(columns, &[#(#columns),*]) };
-    let build = quote! { Self { #(#idents: row.take(map.position(#positions))?),* } };
-    Ok((resolve, build))
+fn by_name(fields: &[Field<'_>]) -> Tokens {
+    let names = fields.iter().filter(|field| field.has_column()).map(|field| &field.name);
+    let optional = fields.iter().filter(|field| field.has_default).map(|field| &field.name);
+    let flattened = fields.iter().filter(|field| field.storage == Storage::Flattened);
+    let flattened = flattened.map(|field| field.optional_type().unwrap_or(field.ty));
+    quote! {
+        ::quorate::ColumnMap::of_struct(
+            columns,
+            &[#(#names),*],
+            &[#(#optional),*],
+            ::std::vec![#(<#flattened as ::quorate::FromRow>::resolve(columns)?),*],
+        )
+    }
 }
 
-fn by_position(count: usize) -> (Tokens, Tokens) {
-    let positions = 0..count;
-    let resolve = quote! { ::quorate::ColumnMap::by_position(columns, #count) };
-    let indexes = (0..count).map(syn::Index::from);
-    let build = quote! { Self { #(#indexes: row.take(map.position(#positions))?),* } };
-    (resolve, build)
-}
-
-/// The column of a named field.
-fn column_name(field: &Field) -> syn::Result<String> {
-    let renamed = attribute_value(&field.attrs, "rename")?.map(|name| name.value());
-    let name = renamed.or_else(|| field.ident.as_ref().map(|ident| ident.unraw().to_string()));
-    name.ok_or_else(|| syn::Error::new_spanned(field, "the field has no name"))
+/// The expression that reads a field from `row`. It names the field's type, so that errors point there.
+fn read(field: &Field<'_>, earlier: &[Field<'_>]) -> Tokens {
+    let ty = field.ty;
+    let column = earlier.iter().filter(|field| field.has_column()).count();
+    let part = earlier.iter().filter(|field| field.storage == Storage::Flattened).count();
+    let json = quote_spanned!(ty.span()=> ::quorate::convert::Json<#ty>);
+    let default = quote!(<#ty as ::std::default::Default>::default());
+    let value = match (field.storage, field.optional_type()) {
+        (Storage::Skipped, _) => return default,
+        (Storage::Value, _) => quote!(row.take::<#ty>(map.position(#column))?),
+        (Storage::Json, None) => quote!(row.take::<#json>(map.position(#column))?.0),
+        // Both SQL's NULL and JSON's null are `None`.
+        (Storage::Json, Some(_)) => {
+            quote!(row.take::<::std::option::Option<#json>>(map.position(#column))?.and_then(|json| json.0))
+        }
+        (Storage::Flattened, None) => quote!(row.flatten::<#ty>(map.flattened(#part))?),
+        (Storage::Flattened, Some(inner)) => quote! {
+            if row.are_all_null(map.flattened(#part))? {
+                ::std::option::Option::None
+            } else {
+                ::std::option::Option::Some(row.flatten::<#inner>(map.flattened(#part))?)
+            }
+        },
+    };
+    if field.has_default { quote!(if map.has_column(#column) { #value } else { #default }) } else { value }
 }

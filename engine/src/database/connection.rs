@@ -174,8 +174,7 @@ impl Connection {
     /// Buffers for a call with these parameters.
     pub(super) fn buffers(&self, params: impl Params) -> Box<CallBuffers> {
         let mut buffers = self.spare.lock().take().unwrap_or_default();
-        buffers.arguments.names = params.param_names();
-        params.append_values(&mut buffers.arguments.values);
+        buffers.arguments.fill(params);
         buffers
     }
 

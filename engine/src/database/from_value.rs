@@ -8,6 +8,11 @@ use num_traits::ToPrimitive;
 /// Integers may be narrower or wider than the column as long as the value fits; `f64` reads any number; `String` reads a
 /// column of any type as the session would print it; `Vec` reads arrays of one dimension, and `Vec<f32>` also a `vector` or
 /// `halfvec`; `Option` reads NULL as `None`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be read from a column",
+    note = "add `#[derive(quorate::FromValue)]` to an enum or a newtype, or wrap the type in `quorate::convert::Json`",
+    note = "read text as `String`; the types of chrono, jiff, time and rust_decimal need the feature of that name"
+)]
 pub trait FromValue: Sized {
     /// The name of the type, for messages.
     const NAME: &'static str;
@@ -44,6 +49,12 @@ pub trait FromValue: Sized {
     #[doc(hidden)]
     fn full_type_name() -> String {
         Self::NAME.to_owned()
+    }
+
+    /// The reason why a value was not read, if its type alone does not tell.
+    #[doc(hidden)]
+    fn mismatch_reason(_value: &Value) -> Option<String> {
+        None
     }
 }
 
@@ -88,6 +99,10 @@ impl<T: FromValue> FromValue for Option<T> {
 
     fn full_type_name() -> String {
         T::full_type_name()
+    }
+
+    fn mismatch_reason(value: &Value) -> Option<String> {
+        T::mismatch_reason(value)
     }
 }
 
@@ -243,6 +258,11 @@ impl<T: FromValue> FromValue for Vec<T> {
 
     fn full_type_name() -> String {
         format!("Vec<{}>", T::full_type_name())
+    }
+
+    fn mismatch_reason(value: &Value) -> Option<String> {
+        let Value::Array(array) = value else { return None };
+        array.values().iter().find_map(T::mismatch_reason)
     }
 }
 

@@ -9,6 +9,11 @@ use std::sync::Arc;
 /// The statement decides the SQL type: an `i32` fits any numeric column, a string any type that it can be read as, just like
 /// a literal in quotes. `Option` is NULL when `None`. Vectors, slices and arrays are SQL arrays; those of `u8` are `bytea`,
 /// unless the statement wants an array. One of numbers also serves as a `vector` or `halfvec`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be written as a SQL value",
+    note = "add `#[derive(quorate::IntoValue)]` to an enum or a newtype, or wrap the value in `quorate::convert::Json`",
+    note = "a reference needs `Clone`, and the types of chrono, jiff, time and rust_decimal need the feature of that name"
+)]
 pub trait IntoValue {
     /// The SQL value.
     fn into_value(self) -> Value;

@@ -20,6 +20,8 @@
 //! | `builder`, `node`, `handle`, `session`, `transaction`, `statement` | the handles, and how they are opened |
 //! | `pool`, `connection`, `call` | the sessions behind them, and one call on a session |
 //! | `retry`, `nested` | transaction closures: running them again; calls that would wait for their own closure |
+//! | `executor` | one trait over the handles |
+//! | `bulk` | the rows of an iterator as a COPY |
 //! | `into_value`, `params`, `named` | Rust values as parameters |
 //! | `outcome`, `rows`, `row`, `from_row`, `from_value` | results as Rust values |
 //! | `fixtures` | handles on other SQL databases, and temporary copies of one |
@@ -46,10 +48,12 @@ mod backup;
 #[cfg(feature = "blocking")]
 pub mod blocking;
 mod builder;
+mod bulk;
 mod call;
 mod changes;
 mod connection;
-mod convert;
+pub mod convert;
+pub mod executor;
 mod fixtures;
 mod from_row;
 mod from_value;
@@ -75,16 +79,19 @@ mod transaction;
 pub use crate::session::{CancelHandle, ColumnDesc, Notice, Notification, Severity, TransactionStatus};
 pub use builder::Builder;
 pub use changes::{Change, ChangeOp, Changes, Commit, Cursor};
+pub use executor::Executor;
 pub use from_row::{ColumnMap, FromRow};
 pub use from_value::FromValue;
 pub use handle::Database;
 pub use into_value::IntoValue;
 pub use named::NamedParams;
+#[doc(hidden)]
+pub use named::StructParams;
 pub use node::NodeBuilder;
 pub use notifications::Notifications;
-pub use params::Params;
+pub use params::{Params, PositionalParams};
 pub(crate) use pool::HandleRegistry;
-pub use retry::{AsyncFunc, Isolation, RetryHook, TxOptions};
+pub use retry::{AsyncFunc, AsyncFuncOnce, Isolation, RetryHook, TxOptions};
 #[doc(hidden)]
 pub use row::Fields;
 pub use row::{ColumnIndex, Row};

@@ -57,6 +57,24 @@ impl Params for NamedParams {
     }
 }
 
+/// A struct with `#[derive(Params)]`, or a reference to one. For that macro only.
+#[doc(hidden)]
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be flattened",
+    note = "add `#[derive(quorate::Params)]` to it"
+)]
+pub trait StructParams: Params {
+    /// The names of the values, in their order.
+    fn field_names() -> Vec<Cow<'static, str>>;
+}
+
+/// The names of a call's values.
+pub(super) struct ParamNames {
+    pub(super) names: Vec<Cow<'static, str>>,
+    /// Whether they are the fields of a struct, of which a statement need not use all.
+    pub(super) are_fields: bool,
+}
+
 /// A text with numbers in place of its names.
 #[derive(Debug, Default)]
 pub(super) struct NumberedSql {
@@ -113,8 +131,9 @@ impl NumberedSql {
         self.sql.push_str(&format!("${:<width$}", index + 1, width = name.len()));
     }
 
-    /// Puts named values in the order of their numbers. Each name of the text must be given once, and no other.
-    pub(super) fn order_named_values(&self, names: &[Cow<'static, str>], values: Vec<Value>) -> Result<Vec<Value>> {
+    /// Puts named values in the order of their numbers. Each name of the text must be given once. Only a struct may
+    /// have other names.
+    pub(super) fn order_named_values(&self, given: &ParamNames, values: Vec<Value>) -> Result<Vec<Value>> {
         let wrong = |message: String| Error::of_kind(ErrorKind::Params, message);
         if self.names.is_empty() {
             // A syntax error may be what hides the names.
@@ -124,8 +143,11 @@ impl NumberedSql {
             return Err(wrong("the statement has numbered parameters, but named ones were given".to_owned()));
         }
         let mut arranged = vec![None; self.names.len()];
-        for (name, value) in names.iter().zip(values) {
+        for (name, value) in given.names.iter().zip(values) {
             let Some(index) = self.names.iter().position(|known| known == name) else {
+                if given.are_fields {
+                    continue;
+                }
                 let error = wrong(format!("the statement has no parameter :{name}"));
                 let hint = "A parameter stands outside of quotes, and in a subscript in parentheses: tags[(:index)].";
                 return Err(if self.sql.contains(&format!(":{name}")) { error.with_hint(hint) } else { error });

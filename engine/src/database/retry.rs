@@ -11,11 +11,14 @@
 //! failure that keeps the attempt from committing. An attempt that the closure itself has committed is never run again.
 //!
 //! A closure may read rows speculatively, before they are committed (a contended row). Its own commit fails if they
-//! never are, and its error is returned to the caller only after those reads are confirmed. The exception is a call
-//! that the closure dropped halfway, after which its session answers nothing.
+//! never are, and its error is returned to the caller only after those reads are confirmed.
 //!
 //! If a commit's outcome is unknown, the deciding ranges are asked by its token until they answer, for [`COMMIT_RESOLVE_TIMEOUT`] at
 //! most. A committed attempt is done; an aborted one is run again.
+
+mod lending;
+
+pub use lending::AsyncFuncOnce;
 
 use super::handle::Database;
 use super::transaction::Transaction;
@@ -23,6 +26,7 @@ use crate::error::{Error, Result, SqlState};
 use quorate_net::Backoff;
 use quorate_net::runtime::Instant;
 use quorate_txn::{CommitToken, Error as TxnError, TxnStatus};
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -35,6 +39,11 @@ const RETRY_WARNING_THRESHOLD: u32 = 5;
 
 /// An async closure whose future has a name, so that it can be required to be `Send`. Implemented for all closures that
 /// return futures; there is no need to implement it.
+#[diagnostic::on_unimplemented(
+    message = "`transaction` cannot run this closure",
+    note = "write `async |tx| {{ ... }}`, which only borrows its variables and returns a `quorate::Result`",
+    note = "use `try_transaction` for a closure that owns or changes its variables, or returns another error"
+)]
 pub trait AsyncFunc<A, R>: Fn(A) -> <Self as AsyncFunc<A, R>>::Fut {
     /// The future that the closure returns.
     type Fut: Future<Output = R>;
@@ -171,6 +180,9 @@ impl Database {
     /// The closure may see a change of another transaction whose commit is not durable yet. If that commit fails, the
     /// closure is run again too, and its earlier result or error is discarded.
     ///
+    /// The closure can only borrow its variables. [`Database::try_transaction`] takes one that owns or changes them, or
+    /// that returns the application's own error.
+    ///
     /// ```
     /// # async fn example(db: quorate::Database, from: i64, to: i64, amount: i64) -> quorate::Result<()> {
     /// let left: i64 = db
@@ -203,63 +215,111 @@ impl Database {
     where
         for<'r> F: AsyncFn(&'r Transaction) -> Result<T> + AsyncFunc<&'r Transaction, Result<T>, Fut: Send>,
     {
-        let runtime = &self.pool.runtime;
-        let until = runtime.now() + options.deadline;
-        let mut attempt = 1;
+        let mut attempts = Attempts::new(self, options);
         loop {
-            let (error, kept) = match self.run_attempt(&options, attempt, &f).await {
-                Ok(value) => return Ok(value),
-                Err((error, kept)) => (error.with_attempts(attempt), kept),
-            };
-            let pause = RETRY_BACKOFF.after_failures(attempt - 1).full_jitter(runtime.random_u64());
-            if kept
-                || !options.should_retry(&error)
-                || attempt >= options.max_attempts
-                || would_miss_deadline(runtime.now(), pause, until)
-            {
-                return Err(error);
+            let tx = attempts.begin().await?;
+            let (f, inside) = (&f, &tx);
+            let returned = tx.nested_call_detector().run_enclosed(move || call_closure(f, inside)).await;
+            if let Some(outcome) = attempts.finish(tx, returned).await {
+                return outcome;
             }
-            report_retry(&options, &error, attempt);
-            runtime.sleep(pause).await;
-            attempt += 1;
         }
     }
+}
 
-    /// Runs one attempt. If a retryable failure kept it from committing, that is its error. The flag beside the error
-    /// says whether the closure has committed by itself.
-    async fn run_attempt<T, F>(&self, options: &TxOptions, attempt: u32, f: &F) -> Result<T, (Error, bool)>
-    where
-        for<'r> F: AsyncFn(&'r Transaction) -> Result<T> + AsyncFunc<&'r Transaction, Result<T>, Fut: Send>,
-    {
-        let tx = self.begin_speculative(options, attempt).await.map_err(|error| (error, false))?;
-        let inside = &tx;
-        match tx.nested_call_detector().run_enclosed(move || call_closure(f, inside)).await {
-            Ok(value) => {
-                let ended = match tx.commit().await {
-                    // The caller's own timeout has ended the wait, so it must not begin anew.
-                    Err(error) if crate::session::is_handed_over_commit(&error) => Err(error),
-                    Err(error) if error.is_ambiguous() => self.resolve_ambiguous_commit(error).await,
-                    ended => ended,
-                };
-                ended.map(|()| value).map_err(|error| (error, false))
-            }
-            Err(error) => {
-                let error = tx.confirm_speculative_reads().await.err().unwrap_or(error);
-                let (cause, kept) = (tx.retryable_or_ambiguous_error().await, tx.is_committed_or_prepared().await);
-                if let Err(rollback) = tx.rollback().await {
-                    tracing::debug!(%rollback, "a failed transaction was dropped instead of rolled back");
-                }
-                let cause = cause.filter(|cause| cause.is_retryable() && !error.is_retryable());
-                Err((cause.unwrap_or(error), kept))
+/// The attempts of one closure. Each kind of closure is called in its own way, between `begin` and `finish`.
+pub(super) struct Attempts<'a> {
+    db: &'a Database,
+    options: TxOptions,
+    until: Instant,
+    /// The number of the current attempt, from 1.
+    number: u32,
+}
+
+impl<'a> Attempts<'a> {
+    pub(super) fn new(db: &'a Database, options: TxOptions) -> Attempts<'a> {
+        Attempts { db, until: db.pool.runtime.now() + options.deadline, options, number: 1 }
+    }
+
+    /// Begins the transaction of the next attempt.
+    pub(super) async fn begin(&mut self) -> Result<Transaction> {
+        loop {
+            match self.begin_speculative().await {
+                Ok(tx) => return Ok(tx),
+                Err(error) => self.wait_for_retry(error).await?,
             }
         }
     }
 
-    async fn begin_speculative(&self, options: &TxOptions, attempt: u32) -> Result<Transaction> {
-        let tx = Transaction::begin(self.begin_call().await?, options, attempt).await?;
+    async fn begin_speculative(&self) -> Result<Transaction> {
+        let tx = Transaction::begin(self.db.begin_call().await?, &self.options, self.number).await?;
         tx.allow_speculative_reads().await?;
         Ok(tx)
     }
+
+    /// Ends an attempt whose closure has returned. Gives the outcome for the caller, or `None` if another attempt is due.
+    pub(super) async fn finish<T, E>(&mut self, tx: Transaction, returned: Result<T, E>) -> Option<Result<T, E>>
+    where
+        E: From<Error> + 'static,
+    {
+        let error = match returned {
+            Ok(value) => match self.commit(tx).await {
+                Ok(()) => return Some(Ok(value)),
+                Err(error) => error,
+            },
+            Err(error) => {
+                // Only an `Error` can be inspected. The transaction knows the failure that another type may have wrapped.
+                let mut own = Some(error);
+                let known = (&mut own as &mut dyn Any).downcast_mut::<Option<Error>>().and_then(Option::take);
+                match roll_back(tx, known).await {
+                    (None, _) => return own.map(Err),
+                    (Some(error), true) => return Some(Err(error.with_attempts(self.number).into())),
+                    (Some(error), false) => error,
+                }
+            }
+        };
+        self.wait_for_retry(error).await.err().map(|error| Err(error.into()))
+    }
+
+    async fn commit(&self, tx: Transaction) -> Result<()> {
+        match tx.commit().await {
+            // The caller's own timeout has ended the wait, so it must not begin anew.
+            Err(error) if crate::session::is_handed_over_commit(&error) => Err(error),
+            Err(error) if error.is_ambiguous() => self.db.resolve_ambiguous_commit(error).await,
+            ended => ended,
+        }
+    }
+
+    /// Pauses before the next attempt, or returns the error if there is to be none.
+    #[crate::boxed]
+    async fn wait_for_retry(&mut self, error: Error) -> Result<()> {
+        let runtime = &self.db.pool.runtime;
+        let error = error.with_attempts(self.number);
+        let pause = RETRY_BACKOFF.after_failures(self.number - 1).full_jitter(runtime.random_u64());
+        if !self.options.should_retry(&error)
+            || self.number >= self.options.max_attempts
+            || would_miss_deadline(runtime.now(), pause, self.until)
+        {
+            return Err(error);
+        }
+        report_retry(&self.options, &error, self.number);
+        runtime.sleep(pause).await;
+        self.number += 1;
+        Ok(())
+    }
+}
+
+/// Rolls back the attempt of a closure that has failed, and returns the error that counts: a retryable failure that kept
+/// it from committing, a failure to confirm its reads, or `error`. The flag says whether the closure has committed by itself.
+#[crate::boxed]
+async fn roll_back(tx: Transaction, error: Option<Error>) -> (Option<Error>, bool) {
+    let error = tx.confirm_speculative_reads().await.err().or(error);
+    let cause = tx.retryable_or_ambiguous_error().await.filter(Error::is_retryable);
+    let kept = tx.is_committed_or_prepared().await;
+    if let Err(rollback) = tx.rollback().await {
+        tracing::debug!(%rollback, "a failed transaction was dropped instead of rolled back");
+    }
+    if error.as_ref().is_some_and(Error::is_retryable) { (error, kept) } else { (cause.or(error), kept) }
 }
 
 impl Database {

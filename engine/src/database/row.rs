@@ -1,5 +1,6 @@
 //! One row of a result: owned, or borrowed while it is read into a Rust type.
 
+use super::from_row::{ColumnMap, FromRow};
 use super::from_value::{FromValue, describe};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
@@ -51,8 +52,14 @@ impl ColumnIndex for &str {
 }
 
 impl Row {
-    pub(super) fn fields(&mut self) -> Fields<'_> {
+    /// The values, for [`FromRow::from_fields`]. For the derive macro only.
+    #[doc(hidden)]
+    pub fn fields(&mut self) -> Fields<'_> {
         Fields::new(&self.columns, &mut self.values, &self.context)
+    }
+
+    pub(super) fn text_context(&self) -> Option<&TypeContext> {
+        self.context.as_deref()
     }
 
     pub(super) fn new(columns: Arc<[ColumnDesc]>, values: Vec<Value>, context: TextContext) -> Row {
@@ -65,7 +72,7 @@ impl Row {
     /// [`ErrorKind::Decode`] if there is no such column or its value is not a `T`.
     pub fn get<T: FromValue>(&self, index: impl ColumnIndex) -> Result<T> {
         let at = find_column(&index, &self.columns, self.values.len())?;
-        decode(&self.values[at], &self.columns[at], self.context.as_deref())
+        decode(&self.values[at], &self.columns[at], self.text_context())
     }
 
     /// As [`Row::get`], but moves the value out of the row and leaves NULL.
@@ -73,7 +80,8 @@ impl Row {
     /// # Errors
     /// As [`Row::get`].
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
-        self.fields().take(index)
+        let at = find_column(&index, &self.columns, self.values.len())?;
+        decode(&std::mem::take(&mut self.values[at]), &self.columns[at], self.text_context())
     }
 
     /// The columns of the result.
@@ -95,7 +103,7 @@ impl Row {
     }
 }
 
-/// The values of one row, where the session has left them. For [`FromRow`](super::FromRow) and its derive macro only.
+/// The values of one row, where the session has left them. For [`FromRow`] and its derive macro only.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Fields<'a> {
@@ -106,7 +114,10 @@ pub struct Fields<'a> {
 
 #[derive(Debug)]
 enum FieldSource<'a> {
+    /// Values that a [`Row`] may take over.
     Values(&'a mut Vec<Value>),
+    /// Values of which a flattened field reads some.
+    Shared(&'a [Value]),
     Stored(&'a RowReader<'a>),
 }
 
@@ -130,37 +141,64 @@ impl<'a> Fields<'a> {
         Fields { columns, source: FieldSource::Stored(reader), context }
     }
 
-    /// As [`Row::take`].
+    /// As [`Row::get`].
     ///
     /// # Errors
     /// As [`Row::get`].
     #[inline]
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
         let (columns, context) = (&self.columns[..], self.context.as_deref());
-        match &mut self.source {
-            FieldSource::Values(values) => {
-                let at = find_column(&index, columns, values.len())?;
-                decode(&std::mem::take(&mut values[at]), &columns[at], context)
-            }
+        let values = match &self.source {
+            FieldSource::Values(values) => &values[..],
+            FieldSource::Shared(values) => values,
             FieldSource::Stored(reader) => {
                 let at = find_column(&index, columns, columns.len())?;
                 let read = match reader.cell(at)? {
                     UndecodedCell::Text(text) => T::from_text(text, &columns[at].ty, context),
                     UndecodedCell::Value(value) => T::from_column(value, &columns[at].ty, context),
                 };
-                match read {
+                return match read {
                     Some(read) => Ok(read),
-                    None => {
-                        Err(column_type_error(&reader.cell(at)?.into(), &columns[at], context, &T::full_type_name()))
-                    }
-                }
+                    None => Err(mismatch_error::<T>(&reader.cell(at)?.into(), &columns[at], context)),
+                };
             }
+        };
+        let at = find_column(&index, columns, values.len())?;
+        decode(&values[at], &columns[at], context)
+    }
+
+    /// Reads a flattened field, and leaves the values for the other fields.
+    ///
+    /// # Errors
+    /// As [`Row::get`].
+    pub fn flatten<T: FromRow>(&self, map: &ColumnMap) -> Result<T> {
+        let source = match &self.source {
+            FieldSource::Values(values) => FieldSource::Shared(values),
+            FieldSource::Shared(values) => FieldSource::Shared(values),
+            FieldSource::Stored(reader) => FieldSource::Stored(reader),
+        };
+        T::from_fields(Fields { columns: self.columns, source, context: self.context }, map)
+    }
+
+    /// Whether a map reads columns and all of them are NULL, as on the empty side of an outer join.
+    ///
+    /// # Errors
+    /// A stored value is damaged.
+    pub fn are_all_null(&mut self, map: &ColumnMap) -> Result<bool> {
+        let mut has_columns = false;
+        for position in (0..self.columns.len()).filter(|position| map.reads(*position)) {
+            if !self.take::<Value>(position)?.is_null() {
+                return Ok(false);
+            }
+            has_columns = true;
         }
+        Ok(has_columns)
     }
 
     pub(super) fn into_row(self) -> Result<Row> {
         let values = match self.source {
             FieldSource::Values(values) => std::mem::take(values),
+            FieldSource::Shared(values) => values.to_vec(),
             FieldSource::Stored(reader) => {
                 (0..self.columns.len()).map(|at| reader.cell(at).map(Value::from)).collect::<Result<_>>()?
             }
@@ -177,14 +215,26 @@ fn find_column(index: &impl ColumnIndex, columns: &[ColumnDesc], width: usize) -
 #[inline]
 fn decode<T: FromValue>(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>) -> Result<T> {
     // The error shows the value. Its clone shares what it has on the heap.
-    T::from_column(value.clone(), &column.ty, context)
-        .ok_or_else(|| column_type_error(value, column, context, &T::full_type_name()))
+    T::from_column(value.clone(), &column.ty, context).ok_or_else(|| mismatch_error::<T>(value, column, context))
 }
 
 #[cold]
-fn column_type_error(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>, wanted: &str) -> Error {
+fn mismatch_error<T: FromValue>(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>) -> Error {
+    column_type_error(value, column, context, &T::full_type_name(), T::mismatch_reason(value))
+}
+
+fn column_type_error(
+    value: &Value,
+    column: &ColumnDesc,
+    context: Option<&TypeContext>,
+    wanted: &str,
+    reason: Option<String>,
+) -> Error {
     let shown = describe(value.is_null(), &column.ty);
-    let message = format!("column \"{}\" is {shown}, which is no {wanted}", column.name);
+    let message = match reason {
+        Some(reason) => format!("column \"{}\" cannot be read as {wanted}: {reason}", column.name),
+        None => format!("column \"{}\" is {shown}, which is no {wanted}", column.name),
+    };
     let error = Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name);
     match String::from_column(value.clone(), &column.ty, context) {
         Some(text) => error.with_detail(format!("The value is \"{text:.MAX_SHOWN_CHARS$}\".")),

@@ -14,12 +14,16 @@
 //! [`crate::ErrorKind::Config`], and in a `LocalSet` of another runtime tokio panics.
 
 mod backup;
+mod bulk;
 mod changes;
 mod driver;
+pub mod executor;
 mod migrations;
+mod retry;
 mod serve;
 
 pub use changes::Changes;
+pub use executor::Executor;
 
 use super::{Builder, FromRow, Params, Row, Statement, ToStatement, TxOptions};
 use crate::error::Result;

@@ -1,11 +1,12 @@
-//! COPY between a connection and the caller's reader or writer, a piece at a time.
+//! COPY between a connection and the caller's reader, writer or iterator, a piece at a time.
 //!
 //! The futures of the session are boxed: their types nest deeper than the compiler follows in a calling crate.
 //!
 //! Invariant: the connection is busy from the statement to the end of the data, so a call that is dropped commits no part of them.
 
 use super::steps::step;
-use super::{ConnectionGuard, DiscardingSink};
+use super::{Connection, ConnectionGuard, DiscardingSink};
+use crate::database::bulk::{BulkLoader, RowSource};
 use crate::database::call::ConnectionCall;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{CopyIn, ExecuteMode, Execution};
@@ -17,11 +18,49 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 /// Bytes that are read at a time.
 const CHUNK_BYTES: usize = 64 << 10;
 
+tokio::task_local! {
+    /// The address of the connection that waits for the running code to yield the rows of a bulk insert.
+    static FED_CONNECTION: usize;
+}
+
+impl Connection {
+    /// Refuses a call that the iterator of this connection's bulk insert makes. It would wait for that insert forever.
+    pub(super) fn refuse_call_from_bulk_insert(&self) -> Result<()> {
+        if FED_CONNECTION.try_with(|fed| *fed == self.address()).unwrap_or(false) {
+            let error = Error::new(SqlState::OBJECT_IN_USE, "the iterator of insert_all uses the session that inserts");
+            return Err(error.with_hint("Collect the rows first, or use INSERT ... SELECT."));
+        }
+        Ok(())
+    }
+
+    fn address(&self) -> usize {
+        std::ptr::from_ref(self).addr()
+    }
+}
+
 impl ConnectionCall {
     pub(in crate::database) async fn copy_in(self, sql: &str, data: impl AsyncRead) -> Result<u64> {
         let mut inner = self.lock(sql).await?;
         let execution = inner.start_copy(sql, false).await?;
         let copied = self.connection.watch.run(Box::pin(inner.copy_in(execution, data)).as_mut()).await;
+        let copied = inner.finish_call(copied);
+        drop(inner);
+        self.end();
+        copied
+    }
+
+    pub(in crate::database) async fn insert_all(
+        self,
+        table: &str,
+        columns: &[&str],
+        rows: &mut (impl RowSource + ?Sized),
+    ) -> Result<u64> {
+        let loader = BulkLoader::new(rows, columns);
+        let sql = loader.statement(table)?;
+        let mut inner = self.lock(&sql).await?;
+        let execution = inner.start_copy(&sql, false).await?;
+        let copying = FED_CONNECTION.scope(self.connection.address(), inner.copy_rows(execution, loader));
+        let copied = self.connection.watch.run(Box::pin(copying).as_mut()).await;
         let copied = inner.finish_call(copied);
         drop(inner);
         self.end();
@@ -58,9 +97,19 @@ impl ConnectionGuard<'_> {
         self.await_step(step).await
     }
 
-    async fn copy_in(&mut self, mut execution: Execution, data: impl AsyncRead) -> Result<u64> {
-        let mut copy = execution.take_copy_in().ok_or_else(|| Error::internal("COPY FROM asks for no data"))?;
+    async fn copy_in(&mut self, execution: Execution, data: impl AsyncRead) -> Result<u64> {
+        let mut copy = take_copy_in(execution)?;
         let fed = self.feed_copy_data(&mut copy, data).await;
+        self.finish_copy_in(copy, fed).await
+    }
+
+    async fn copy_rows(
+        &mut self,
+        execution: Execution,
+        loader: BulkLoader<'_, impl RowSource + ?Sized>,
+    ) -> Result<u64> {
+        let mut copy = take_copy_in(execution)?;
+        let fed = self.feed_copy_rows(&mut copy, loader).await;
         self.finish_copy_in(copy, fed).await
     }
 
@@ -93,6 +142,17 @@ impl ConnectionGuard<'_> {
         }
     }
 
+    async fn feed_copy_rows(
+        &mut self,
+        copy: &mut CopyIn,
+        mut loader: BulkLoader<'_, impl RowSource + ?Sized>,
+    ) -> Result<()> {
+        while loader.feed(copy)? {
+            self.session.copy_pushed_rows(copy).await?;
+        }
+        Ok(())
+    }
+
     async fn copy_out(&mut self, execution: &mut Execution, out: impl AsyncWrite) -> Result<u64> {
         let mut out = pin!(out);
         while let Some(rows) = self.session.fetch_copy(execution).boxed().await? {
@@ -101,6 +161,10 @@ impl ConnectionGuard<'_> {
         self.unless_closed(out.flush()).await?.map_err(|error| copy_io_error("write", error))?;
         Ok(execution.tag().affected())
     }
+}
+
+fn take_copy_in(mut execution: Execution) -> Result<CopyIn> {
+    execution.take_copy_in().ok_or_else(|| Error::internal("COPY FROM asks for no data"))
 }
 
 fn copy_io_error(verb: &str, error: std::io::Error) -> Error {

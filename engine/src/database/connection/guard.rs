@@ -62,6 +62,7 @@ impl Connection {
 
     #[crate::boxed]
     async fn lock_waiting<'a>(&'a self) -> Result<ConnectionGuard<'a>> {
+        self.refuse_call_from_bulk_insert()?;
         match self.closed.run_until_cancelled(self.inner.clone().lock_owned()).await {
             Some(slot) if !self.closed.is_cancelled() => match *slot {
                 Some(_) => Ok(ConnectionGuard { connection: self, state: LockedState(Some(slot)) }),

@@ -1,22 +1,29 @@
-//! Types of other crates as parameters and columns: a file per crate, behind the feature of its name.
+//! Types of other crates as parameters and columns, each behind the feature of the crate's name, and the wrapper `Json`.
 //!
-//! This file has the times of the standard library and the arithmetic that all share. SQL counts microseconds from the year
-//! 2000, the crates count nanoseconds from 1970; digits below a microsecond are dropped.
+//! SQL counts microseconds from the year 2000, the crates count nanoseconds from 1970; digits below a microsecond are dropped.
 //!
 //! Invariant: a value that the Rust type cannot hold (infinity, a month as a duration, a 30th digit) is an error, never rounded.
+
+// Each crate has a file. This one has the times of the standard library and the arithmetic that all share.
 
 #[cfg(feature = "chrono")]
 mod chrono;
 #[cfg(feature = "jiff")]
 mod jiff;
+mod net;
 #[cfg(feature = "rust_decimal")]
 mod rust_decimal;
+mod serde;
 #[cfg(feature = "serde_json")]
 mod serde_json;
 #[cfg(feature = "time")]
 mod time;
 #[cfg(feature = "uuid")]
 mod uuid;
+
+// The crate's root does not export it: there it would clash with `sql::types::Json` in programs that import both with `*`.
+#[cfg(feature = "serde_json")]
+pub use self::serde_json::Json;
 
 use super::from_value::from_value;
 use super::into_value::into_value;

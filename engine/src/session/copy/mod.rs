@@ -1,9 +1,11 @@
 //! COPY FROM STDIN: bytes to lines, lines to rows, rows in batches into the table. `out.rs` has COPY TO STDOUT, and
-//! `apply.rs` the changes of a subscription. `memory.rs` charges the data that wait.
+//! `apply.rs` the changes of a subscription. `memory.rs` charges the data that wait, and `values.rs` takes rows
+//! that need no decoding.
 
 pub(super) mod apply;
 mod memory;
 pub(super) mod out;
+mod values;
 
 use super::cancel::{run_with_cancel_and_timeout, with_cancel_reason};
 use super::statement::execution::ExecuteMode;
@@ -27,6 +29,7 @@ use quorate_types::interrupt::{Interrupt, query_canceled_error, spend_and_yield}
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
+use values::GivenRows;
 
 /// The number of rows that are written at a time.
 const BATCH_ROWS: usize = 1_000;
@@ -47,7 +50,7 @@ enum RowsToWrite {
 /// One row of the data.
 enum CopyInputRow {
     Line(CopyLine),
-    /// A row in binary format, with its number.
+    /// A row in binary format or given as values, with its number.
     Row(u64, Vec<Value>),
 }
 
@@ -72,6 +75,7 @@ pub struct CopyIn {
     pending: VecDeque<CopyInputRow>,
     /// The memory of the pending rows.
     pending_bytes: usize,
+    given: GivenRows,
     memory: CopyMemory,
     mode: ExecuteMode,
     serial: u64,
@@ -204,6 +208,7 @@ impl Session {
             run,
             pending: VecDeque::new(),
             pending_bytes: 0,
+            given: GivenRows::default(),
             memory: CopyMemory::new(&self.memory, self.gateway.memory.limit_bytes()),
             mode,
             serial: self.serial,
@@ -252,13 +257,7 @@ impl Session {
         let interrupt = Interrupt::new(self.gateway.runtime.clock(), self.cancel.signals(), None);
         interrupt.watch_sync(|| copy.decode(Some(piece))).map_err(|error| with_cancel_reason(error, &self.cancel))?;
         copy.tracker.update(|progress| progress.bytes += piece.len() as u64);
-
-        // Write the rows that are due, or that have no memory to wait in.
-        if copy.pending_bytes >= BATCH_BYTES || !copy.memory.try_grow_batch(copy.pending_bytes) {
-            self.copy_rows(copy, RowsToWrite::Pending).await?;
-        } else if copy.pending.len() >= BATCH_ROWS {
-            self.copy_rows(copy, RowsToWrite::FullBatches).await?;
-        }
+        self.write_due_rows(copy).await?;
 
         // Charge the line that remains.
         let length = copy.unfinished_bytes();
@@ -268,6 +267,16 @@ impl Session {
             run_with_cancel_and_timeout(&self.cancel, runtime, &mut copy.left, waiting).await?;
         }
         copy.memory.resize_line(length)
+    }
+
+    /// Writes the rows that are due, or that have no memory to wait in.
+    async fn write_due_rows(&mut self, copy: &mut CopyIn) -> Result<(), Error> {
+        if copy.pending_bytes >= BATCH_BYTES || !copy.memory.try_grow_batch(copy.pending_bytes) {
+            self.copy_rows(copy, RowsToWrite::Pending).await?;
+        } else if copy.pending.len() >= BATCH_ROWS {
+            self.copy_rows(copy, RowsToWrite::FullBatches).await?;
+        }
+        Ok(())
     }
 
     /// Inserts pending rows, unless the COPY is cancelled or takes too long.
@@ -328,7 +337,8 @@ impl Session {
             };
             if let Some(exprs) = after_fields {
                 if !exprs.is_empty() {
-                    values.extend(copy.run.context(txn, &self.gateway.client).evaluate(exprs, &[]).await?);
+                    let rest = copy.run.context(txn, &self.gateway.client).evaluate(exprs, &[]).await;
+                    values.extend(rest.map_err(|error| copy.blame_given_row(error, line.0))?);
                 }
                 rows.push(values);
             } else {
@@ -337,7 +347,8 @@ impl Session {
                 match &source.step {
                     // Without WHERE a line is one row of expressions, which needs no operator.
                     ProgramOp::Values(values) if values.len() == 1 => {
-                        rows.push(context.evaluate(&values[0], &[]).await?)
+                        let row = context.evaluate(&values[0], &[]).await;
+                        rows.push(row.map_err(|error| copy.blame_given_row(error, line.0))?);
                     }
                     _ => rows.extend(context.collect(&source).await?),
                 }
@@ -361,6 +372,7 @@ impl Session {
         inserted.map_err(|error| {
             let Some((number, fields)) = origins.get(copy.inserter.place).map(|at| &lines[*at]) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
+                _ if copy.given.count > 0 => copy.blame_given_row(error, *number),
                 SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => {
                     copy.decoder.add_line_context(error, *number, fields.as_ref())
                 }

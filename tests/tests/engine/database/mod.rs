@@ -11,6 +11,7 @@ mod migrations;
 mod outcome;
 mod reuse;
 mod serve;
+mod typed;
 mod values;
 
 use futures::FutureExt;
