@@ -16,8 +16,8 @@ use quorate_storage::Span;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
 
-/// Maximum number of points in a generation.
-const MAX_GENERATION_POINTS: usize = 32 << 10;
+/// Maximum number of points in a generation. They fill a hash table of 32 Ki slots, which one more would double.
+const MAX_GENERATION_POINTS: usize = (32 << 10) / 8 * 7;
 /// Maximum number of steps in a generation, and maximum bytes of their keys.
 const MAX_GENERATION_INTERVALS: usize = 8 << 10;
 const MAX_GENERATION_BYTES: usize = 4 << 20;
