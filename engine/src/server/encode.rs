@@ -13,11 +13,6 @@ use quorate_types::error::Result;
 use quorate_types::numeric::View;
 use quorate_types::{Type, TypeContext, Value};
 
-/// The greatest scale at which a number of 64 bits has at most 19 digits.
-const MAX_SMALL_SCALE: u16 = 18;
-/// Those digits, a point and a sign.
-const MAX_NUMBER_BYTES: usize = 21;
-
 /// The columns of a result, and how their values are written.
 pub(super) struct RowLayout<'a> {
     pub(super) columns: &'a [ColumnDesc],
@@ -215,26 +210,21 @@ impl MessageWriter {
 /// Appends the text of `coefficient` with `scale` digits after the point, preceded by its length. Most cells of a long result
 /// are such numbers, and the general way through a `String` costs several times as much.
 fn put_number(coefficient: i64, scale: u16, out: &mut Vec<u8>) {
-    let mut text = [0; MAX_NUMBER_BYTES];
-    let mut rest = coefficient.unsigned_abs();
-    let mut start = text.len();
-    let mut digits = 0;
-    while rest > 0 || digits <= scale {
-        if digits == scale && scale > 0 {
-            start -= 1;
-            text[start] = b'.';
-        }
-        start -= 1;
-        text[start] = b'0' + (rest % 10) as u8;
-        rest /= 10;
-        digits += 1;
-    }
+    let mut buffer = itoa::Buffer::new();
+    let digits = buffer.format(coefficient.unsigned_abs()).as_bytes();
+    let scale = usize::from(scale);
+    let (whole, fraction) = digits.split_at(digits.len().saturating_sub(scale));
+    let length = usize::from(coefficient < 0) + whole.len().max(1) + usize::from(scale > 0) + scale;
+    out.extend_from_slice(&(length as u32).to_be_bytes());
     if coefficient < 0 {
-        start -= 1;
-        text[start] = b'-';
+        out.push(b'-');
     }
-    out.extend_from_slice(&((text.len() - start) as u32).to_be_bytes());
-    out.extend_from_slice(&text[start..]);
+    out.extend_from_slice(if whole.is_empty() { b"0" } else { whole });
+    if scale > 0 {
+        out.push(b'.');
+        out.resize(out.len() + scale - fraction.len(), b'0');
+        out.extend_from_slice(fraction);
+    }
 }
 
 /// Coefficient and scale of a value that [`put_number`] can write.
@@ -245,7 +235,7 @@ fn as_small_number(value: &Value) -> Option<(i64, u16)> {
         Value::Int4(number) => Some((i64::from(*number), 0)),
         Value::Int8(number) => Some((*number, 0)),
         Value::Numeric(number) => match number.view() {
-            View::Small(coefficient, scale @ ..=MAX_SMALL_SCALE) => Some((i64::try_from(coefficient).ok()?, scale)),
+            View::Small(coefficient, scale) => Some((i64::try_from(coefficient).ok()?, scale)),
             _ => None,
         },
         _ => None,
