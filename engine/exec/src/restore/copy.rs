@@ -175,7 +175,7 @@ impl CatalogCopier<'_> {
     /// Applies the new names to SQL that releases before 0.3.0 stored as plain text.
     fn rename_in_legacy_sql(&mut self) {
         let before = &self.choice.image.catalog;
-        let after = Arc::new(self.descriptors.values().fold(before.as_ref().clone(), |view, it| view.with(it.clone())));
+        let after = Arc::new(before.with_all(&mut self.descriptors.values().cloned()));
         for descriptor in self.descriptors.values_mut() {
             let Descriptor::Table(table) = descriptor else { continue };
             let database = before.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
@@ -296,7 +296,7 @@ impl CatalogCopier<'_> {
     /// have not been checked against.
     fn adapt_tables_to_current_types(&mut self) -> Result<()> {
         let (image, descriptors) = (self.choice.image, &mut self.restoration.descriptors);
-        let mut now = descriptors.iter().fold(self.choice.target.clone(), |view, it| view.with(it.clone()));
+        let mut now = self.choice.target.with_all(&mut descriptors.iter().cloned());
         let originals: BTreeMap<u32, u32> = self.ids.iter().map(|(old, new)| (*new, *old)).collect();
         let is_copy = |id: u32| originals.get(&id).is_some_and(|old| self.choice.copied.contains(old));
         // A type that has changed changes those that contain it in the next round.

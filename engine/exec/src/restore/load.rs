@@ -26,9 +26,13 @@ pub async fn load(context: &mut Context<'_>, restoration: &CatalogRestore, sourc
     let mut counts = replay(context.client, restoration, &staged, source).await?;
     let is_counted = source.has_only_rows();
     let is_read = |(key, (table, recheck)): &(&StorageAndIndexId, &(Table, PendingConstraints))| {
-        !table.indexes.is_empty() || !recheck.is_empty() || !is_counted || staged.contains_key(*key)
+        let has_work = !table.indexes.is_empty() || !recheck.is_empty() || !is_counted || staged.contains_key(*key);
+        has_work && counts.get(*key) != Some(&0)
     };
     let read: Vec<_> = restoration.tables.iter().filter(is_read).collect();
+    if read.is_empty() {
+        return Ok(counts.values().sum());
+    }
     let planned = Arc::new(restoration.catalog_for_index_builds(&context.env.facts.catalog));
     for (done, (key, (table, recheck))) in read.iter().enumerate() {
         source.indexed(done, read.len());

@@ -174,8 +174,7 @@ impl CatalogRestore {
     fn catalog_for_index_builds(&self, here: &CatalogView) -> CatalogView {
         let (id, name) = (RoleId(FIRST_USER_OID - 1), "pg_missing_owner".to_owned());
         let stand_in = Role { id, name, login: false, superuser: false, verifier: None, record: RoleRecord::default() };
-        let mut view =
-            self.descriptors.iter().fold(here.with(Descriptor::Role(stand_in)), |view, it| view.with(it.clone()));
+        let mut view = here.with(Descriptor::Role(stand_in)).with_all(&mut self.descriptors.iter().cloned());
         for (class, object, ownership) in &self.ownerships {
             let mut ownership = ownership.clone();
             if self.orphans.contains(object) {

@@ -182,10 +182,18 @@ impl CatalogView {
 
     /// A copy with one object added or changed; for overlays of uncommitted DDL.
     pub fn with(&self, descriptor: Descriptor) -> CatalogView {
-        let (mut view, id) = (self.clone(), descriptor.id());
-        view.remove(id);
-        view.put(descriptor);
-        view.add_dependency_edges(id);
+        self.with_all(&mut std::iter::once(descriptor))
+    }
+
+    /// As [`CatalogView::with`] for each object in turn, but the shared nodes of the maps are copied only once.
+    pub fn with_all(&self, descriptors: &mut dyn Iterator<Item = Descriptor>) -> CatalogView {
+        let mut view = self.clone();
+        for descriptor in descriptors {
+            let id = descriptor.id();
+            view.remove(id);
+            view.put(descriptor);
+            view.add_dependency_edges(id);
+        }
         view
     }
 
