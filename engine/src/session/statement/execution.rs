@@ -175,6 +175,10 @@ impl Session {
         Box::pin(async move {
             // A loop of statements that never wait must let the runtime's other tasks run.
             tokio::task::coop::consume_budget().await;
+            // A value of a named type is checked when it is parsed, and its stored form may hold the byte 0.
+            for (value, _) in params.iter().zip(&prepared.parameters).filter(|(_, ty)| !ty.has_named()) {
+                quorate_types::io::reject_nul_in_value(value).inspect_err(|_| self.fail())?;
+            }
             self.execute_within_deadline(prepared, &params, mode).await
         })
     }

@@ -6,6 +6,7 @@ use crate::error::{Error, SqlState};
 use crate::session::{CopyIn, Prepared, ResultSink, Session};
 use futures::future::BoxFuture;
 use quorate_planner::parser::{self, Script, Statement};
+use quorate_types::io::reject_nul_chars;
 use std::sync::Arc;
 
 impl Session {
@@ -38,6 +39,7 @@ impl Session {
 
     async fn run_query_string(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
         self.begin_statement();
+        reject_nul_chars(sql)?;
         self.publish_query_text(sql);
         if let Some(known) = self.controls.get(sql) {
             let (sql, statements) = (known.sql.clone(), vec![known.statement.clone()]);

@@ -13,3 +13,5 @@ pub(super) mod float;
 pub(super) mod format;
 pub(super) mod parse;
 pub(super) mod uuid;
+
+pub use parse::{reject_nul_chars, reject_nul_in_value};

@@ -4,6 +4,7 @@ use super::{bytea, float, uuid};
 use crate::budget::ListBuilder;
 use crate::context::ObjectKind;
 use crate::error::{Error, Result, SqlState};
+use crate::stack::with_enough_stack;
 use crate::{Array, AsType, Interval, Json, Numeric, Text, Type, TypeContext, Value, cast, datetime, jsonpath, record};
 use std::sync::Arc;
 
@@ -29,7 +30,7 @@ impl Value {
             Type::Varchar(length) => Value::Text(cast::to_varchar(reject_nul_chars(text)?, *length, false)?),
             Type::Char(length) => Value::Bpchar(cast::to_bpchar(reject_nul_chars(text)?, *length, false)?),
             Type::Name => Value::Text(cast::to_name(reject_nul_chars(text)?)),
-            Type::InternalChar => Value::Text(cast::to_internal_char(text)),
+            Type::InternalChar => Value::Text(cast::to_internal_char(reject_nul_chars(text)?)),
             Type::Bytea => Value::bytea(&bytea::parse(text)?),
             Type::Date => Value::Date(datetime::parse_date(text, ctx)?),
             Type::Time(digits) => Value::Time(round_to_precision(datetime::parse_time(text, ctx)?, *digits)),
@@ -54,7 +55,7 @@ impl Value {
             Type::Int2vector => Value::Array(Arc::new(parse_space_separated_array(text, &Type::Int2, ctx)?)),
             Type::Oidvector => Value::Array(Arc::new(parse_space_separated_array(text, &Type::Oid, ctx)?)),
             Type::Array(element) => Value::Array(Arc::new(Array::parse(text, element, ctx)?)),
-            Type::Named(named) => named.parse(text, ctx)?,
+            Type::Named(named) => named.parse(reject_nul_chars(text)?, ctx)?,
             Type::Row(row) if row.table.is_some() => record::parse(text, row, ctx)?,
             Type::Record | Type::Row(_) => {
                 let message = "input of anonymous composite types is not implemented";
@@ -83,12 +84,39 @@ pub(crate) fn invalid_input_error(type_name: &str, text: &str) -> Error {
 }
 
 /// Text cannot hold the character 0.
-pub(crate) fn reject_nul_chars(text: &str) -> Result<&str> {
+pub fn reject_nul_chars(text: &str) -> Result<&str> {
     if text.as_bytes().contains(&0) {
         let message = "invalid byte sequence for encoding \"UTF8\": 0x00";
         return Err(Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, message));
     }
     Ok(text)
+}
+
+/// Fails if any text within a value that a program has made holds the character 0.
+#[inline]
+pub fn reject_nul_in_value(value: &Value) -> Result<()> {
+    match value {
+        Value::Text(text) | Value::Bpchar(text) | Value::Json(text) => reject_nul_chars(text).map(drop),
+        Value::Array(array) => reject_nul_in_values(array.values()),
+        Value::Record(fields) => reject_nul_in_values(fields),
+        Value::Jsonb(json) => reject_nul_in_json(json),
+        _ => Ok(()),
+    }
+}
+
+fn reject_nul_in_values(values: &[Value]) -> Result<()> {
+    with_enough_stack(|| values.iter().try_for_each(reject_nul_in_value))
+}
+
+fn reject_nul_in_json(json: &Json) -> Result<()> {
+    with_enough_stack(|| match json {
+        Json::String(text) => reject_nul_chars(text).map(drop),
+        Json::Array(elements) => elements.iter().try_for_each(reject_nul_in_json),
+        Json::Object(members) => {
+            members.iter().try_for_each(|(key, value)| reject_nul_chars(key).and_then(|_| reject_nul_in_json(value)))
+        }
+        Json::Null | Json::Number(_) | Json::Bool(_) => Ok(()),
+    })
 }
 
 fn parse_bool(text: &str) -> Result<bool> {

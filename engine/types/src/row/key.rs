@@ -351,8 +351,11 @@ fn bytes(cursor: &mut ByteCursor<'_>, tag: u8) -> Result<Vec<u8>> {
 }
 
 fn text(cursor: &mut ByteCursor<'_>) -> Result<Text> {
-    // A text holds no byte 0, so it ends at the first.
     let zero = cursor.0.iter().position(|byte| *byte == 0).ok_or_else(corrupt_data_error)?;
+    // No text of SQL holds the byte 0, but the Rust API of releases up to 0.6 let parameters with it be stored.
+    if cursor.0.get(zero + 1) == Some(&0xff) {
+        return String::from_utf8(bytes(cursor, TAG_TEXT)?).map(Text::from).map_err(|_| corrupt_data_error());
+    }
     let field = cursor.take(zero)?;
     if cursor.array::<2>()? != [0, 1] {
         return Err(corrupt_data_error());

@@ -284,7 +284,7 @@ impl Session {
     }
 
     async fn prepare_uncached(&mut self, sql: &str, param_types: &[Option<Type>]) -> Result<Arc<Prepared>, Error> {
-        let mut statements = self.parse(sql)?;
+        let mut statements = self.parse(quorate_types::io::reject_nul_chars(sql)?)?;
         let statement = match (statements.pop(), statements.is_empty()) {
             (Some(statement), true) => statement,
             (None, _) => Statement::empty(),
