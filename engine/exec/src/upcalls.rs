@@ -16,7 +16,7 @@ use quorate_function::hosted::ExecutorFnTag;
 use quorate_planner::catalog::{CatalogView, SequenceId};
 use quorate_planner::plan::{Expr, RoutineCall};
 use quorate_types::Value;
-use quorate_types::error::Result;
+use quorate_types::error::{Error, Result};
 use std::sync::Arc;
 
 /// The whole executor, as its lower layers see it. A session puts it in its [`SessionInfo`](crate::SessionInfo).
@@ -28,6 +28,10 @@ impl Upcalls for Executor {
             ExecutorFnTag::Session(function) => session::call(function, call),
             ExecutorFnTag::Catalog(function) => system::functions::call(function, call),
             ExecutorFnTag::Privilege(function) => privilege::call(function, call),
+            ExecutorFnTag::Native => match call.env.facts.catalog.native_function(call.text(0)) {
+                Some(function) => (function.body)(&call.args[1..], call.types),
+                None => Err(Error::internal("a plan calls a native function that its catalog lacks")),
+            },
         }
     }
 

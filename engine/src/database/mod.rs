@@ -25,6 +25,7 @@
 //! | `into_value`, `params`, `named` | Rust values as parameters |
 //! | `outcome`, `rows`, `row`, `from_row`, `from_value` | results as Rust values |
 //! | `fixtures` | handles on other SQL databases, and temporary copies of one |
+//! | `function` | scalar functions written in Rust |
 //! | `changes` | the feed of changes |
 //! | `notifications` | LISTEN as a stream |
 //! | `migrations` | a list of steps, each applied once |
@@ -57,6 +58,7 @@ pub mod executor;
 mod fixtures;
 mod from_row;
 mod from_value;
+mod function;
 mod handle;
 mod into_value;
 mod migrations;
@@ -82,6 +84,9 @@ pub use changes::{Change, ChangeOp, Changes, Commit, Cursor};
 pub use executor::Executor;
 pub use from_row::{ColumnMap, FromRow};
 pub use from_value::FromValue;
+#[doc(hidden)]
+pub use function::FunctionArguments;
+pub use function::ScalarFunction;
 pub use handle::Database;
 pub use into_value::IntoValue;
 pub use named::NamedParams;

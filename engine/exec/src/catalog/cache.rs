@@ -20,6 +20,7 @@ use bytes::Bytes;
 use imbl::OrdMap;
 use parking_lot::RwLock;
 use quorate_net::codec;
+use quorate_planner::catalog::native::NativeRegistry;
 use quorate_planner::catalog::{CatalogEntries, CatalogEntryKind, CatalogView, Descriptor, OwnershipRecord};
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_storage::mutation::planted;
@@ -94,12 +95,19 @@ pub struct CatalogCache {
     current: RwLock<Option<CatalogSnapshot>>,
     /// The version of `current`. Reading it writes no memory that threads share.
     version: AtomicU64,
+    /// The empty catalog, from which all versions descend.
+    origin: CatalogSnapshot,
 }
 
 impl CatalogCache {
     /// A cache that has read nothing.
     pub fn new() -> CatalogCache {
         CatalogCache::default()
+    }
+
+    /// The registry of the node's native functions.
+    pub fn native_registry(&self) -> &NativeRegistry {
+        self.origin.view.native_registry()
     }
 
     /// The newest catalog read so far, if any. It may be stale, which suits uses such as name completion.
@@ -128,7 +136,7 @@ impl CatalogCache {
             return Ok(view);
         }
         let wanted = txn.catalog_id().0;
-        let known = self.current.read().clone().unwrap_or_default();
+        let known = self.current.read().clone().unwrap_or_else(|| self.origin.clone());
         let loaded = Box::pin(load(&mut txn.begin_catalog_reader(), known)).await?;
         let view = loaded.view.clone();
         let mut current = self.current.write();

@@ -16,7 +16,13 @@ pub enum ExecutorFnTag {
     Session(SessionFn),
     Catalog(CatalogFn),
     Privilege(PrivilegeFn),
+    Native,
 }
+
+/// The call of a function that the embedding program has written in Rust. The first argument is its name.
+pub static NATIVE_BUILTIN: Builtin =
+    Builtin::new("native(text, any?...) -> any", Volatility::Volatile, BuiltinBody::Hosted(ExecutorFnTag::Native))
+        .takes_nulls();
 
 pub(crate) const fn session_builtin(signatures: &'static str, volatility: Volatility, tag: SessionFn) -> Builtin {
     Builtin::new(signatures, volatility, BuiltinBody::Hosted(ExecutorFnTag::Session(tag)))

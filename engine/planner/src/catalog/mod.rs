@@ -13,7 +13,7 @@
 //!                  collation.rs, publication.rs, statistics_object.rs, template.rs
 //!   one version    catalog_view/, basis.rs (the look-ups of a plan), system/ (system tables)
 //!   names          path.rs (search path), names.rs (`reg*` types), listed.rs (names from `pg_class`),
-//!                  written_type.rs (built-in types)
+//!                  written_type.rs (built-in types), native.rs (functions written in Rust)
 //!   stored SQL     stored.rs (name references), spelling.rs (current names), definition.rs (constants)
 //!   dependencies   object.rs, depend.rs
 //!   rights         access/
@@ -34,6 +34,7 @@ pub mod extension;
 mod kind;
 mod listed;
 pub mod names;
+pub mod native;
 mod object;
 mod path;
 pub mod publication;

@@ -249,11 +249,12 @@ pub fn sort_conditions_by_cost(conjuncts: &mut [Expr]) {
     conjuncts.sort_by_cached_key(expr_eval_cost);
 }
 
-/// Functions that search the catalog for each row count as ten.
+/// Functions that search the catalog for each row count as ten, and so do native ones, whose cost is unknown.
 fn function_call_cost(function: Function) -> usize {
     use CatalogFn::{FunctionIsVisible, ObjectIsVisible, TableIsVisible, TypeIsVisible};
     match function.tag() {
         Some(ExecutorFnTag::Catalog(FunctionIsVisible | ObjectIsVisible | TableIsVisible | TypeIsVisible)) => 20,
+        Some(ExecutorFnTag::Native) => 20,
         _ => 2,
     }
 }

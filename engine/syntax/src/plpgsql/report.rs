@@ -34,7 +34,7 @@ const UNRAISED_PG_CONDITIONS: &str = "03000 sql_statement_not_yet_complete 09000
     22024 unterminated_c_string 22027 trim_error 22030 duplicate_json_object_key_value 22032 invalid_json_text \
     23P01 exclusion_violation 2B000 dependent_privilege_descriptors_still_exist 2F000 sql_routine_exception \
     2F002 modifying_sql_data_not_permitted 2F003 prohibited_sql_statement_attempted 2F004 reading_sql_data_not_permitted \
-    38000 external_routine_exception 39000 external_routine_invocation_exception 39P01 trigger_protocol_violated \
+    39000 external_routine_invocation_exception 39P01 trigger_protocol_violated \
     3B000 savepoint_exception 40002 transaction_integrity_constraint_violation 42P09 ambiguous_alias \
     42P12 invalid_database_definition 42P14 invalid_prepared_statement_definition 42P15 invalid_schema_definition \
     42P21 collation_mismatch 55P04 unsafe_new_enum_value_usage 57P04 database_dropped 58P01 undefined_file \

@@ -167,6 +167,7 @@ codes! {
     "2D000" INVALID_TRANSACTION_TERMINATION "invalid_transaction_termination";
     "2F005" FUNCTION_EXECUTED_NO_RETURN_STATEMENT "function_executed_no_return_statement";
     "34000" INVALID_CURSOR_NAME "invalid_cursor_name";
+    "38000" EXTERNAL_ROUTINE_EXCEPTION "external_routine_exception";
     "3B001" S_E_INVALID_SPECIFICATION "invalid_savepoint_specification";
     "3D000" INVALID_CATALOG_NAME "invalid_catalog_name";
     "3F000" INVALID_SCHEMA_NAME "invalid_schema_name";

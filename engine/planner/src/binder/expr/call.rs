@@ -167,6 +167,9 @@ impl Binder<'_> {
 
     /// A scalar function by name over bound arguments.
     pub(in crate::binder) fn call(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<Expr> {
+        if let Some(function) = self.visible_native_function(name) {
+            return self.bind_native_call(name, function, args, span);
+        }
         // These return the type of their first argument, also if that is a domain.
         let populated = args.first().filter(|_| name.ends_with("populate_record")).map(|row| row.declared_ty().clone());
         let Some(choice) = self.resolve_call(name, &mut args, span)? else {
@@ -233,6 +236,9 @@ impl Binder<'_> {
     }
 
     pub(in crate::binder) fn no_function_error(&self, name: &str, types: &[Type], span: Span) -> Error {
+        if self.context.catalog.native_function(name).is_some() && self.visible_native_function(name).is_none() {
+            return self.stored_native_call_error(name, span);
+        }
         let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
         if newer::is_newer_postgres_overload(name, types) {
             let message = format!("function {name}({}) is not supported", shown.join(", "));

@@ -34,7 +34,8 @@ impl Binder<'_> {
     pub(in crate::binder) fn routines_called(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
         let is_keyword = matches!(&name.0[..], [ast::ObjectNamePart::Identifier(word)]
             if word.quote_style.is_none() && is_call_like_keyword(&word.value));
-        if is_keyword { Ok(Vec::new()) } else { self.routines_named(name) }
+        let is_native = matches!(&name_parts(name)?[..], [bare] if self.visible_native_function(bare).is_some());
+        if is_keyword || is_native { Ok(Vec::new()) } else { self.routines_named(name) }
     }
 
     /// The routines that a name may mean.

@@ -5,7 +5,7 @@
 //!   choose     the overload that a call means            call        calls in expressions and FROM; CALL and DO
 //!   variables  the SQL inside a body                     inline      a simple function as the expression that it returns
 //!   body       the statements of a standard body         aggregate   calls of aggregates; their DDL is in define_aggregate
-//!   inline_set a function that returns rows as its query
+//!   inline_set a function that returns rows as its query  native      calls of functions written in Rust
 //!   sorted_argument   an ORDER BY in the call of a function that is no aggregate
 //! ```
 
@@ -17,6 +17,7 @@ mod define;
 mod define_aggregate;
 mod inline;
 mod inline_set;
+mod native;
 pub(super) mod sorted_argument;
 mod trigger;
 mod variables;

@@ -18,6 +18,7 @@ use super::descriptor::{
     ColumnId, Database, DatabaseId, Index, IndexId, RoleId, Schema, SchemaId, SequenceId, Table, TableId,
 };
 use super::kind::{CatalogObject, DescriptorKind, NameKind, SharedDescriptor};
+use super::native::NativeRegistry;
 use super::object::{Dependency, ObjectAddress, ObjectPart};
 use super::sequence::Sequence;
 use super::table::links;
@@ -114,6 +115,7 @@ pub struct CatalogView {
     /// The owners and rights of the objects that have a record.
     ownerships: OrdMap<u32, Arc<Ownership>>,
     sizes: memory::CatalogSizes,
+    natives: NativeRegistry,
 }
 
 /// Stored rows of the catalog.
@@ -138,6 +140,11 @@ impl CatalogView {
             &[0..=u32::MAX],
             CatalogEntries { descriptors, ..CatalogEntries::default() },
         )
+    }
+
+    /// The registry of native functions, which all versions that are made from this one share.
+    pub fn native_registry(&self) -> &NativeRegistry {
+        &self.natives
     }
 
     /// Another version, in which `entries` are all that is stored under the `changed` ids.

@@ -2,6 +2,7 @@
 
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Scan, SpanBound};
 use quorate_function::extension::vector;
+use quorate_function::hosted::NATIVE_BUILTIN;
 use quorate_types::stack::recurse_metered;
 use quorate_types::{Type, TypeContext, Value, meter};
 
@@ -225,6 +226,12 @@ pub(in crate::plan) fn show(expr: &Expr, names: &ColumnNames, outer: &[ColumnNam
                 && let [left, right] = args.as_slice() =>
         {
             format!("({} {symbol} {})", sub(left), sub(right))
+        }
+        Expr::Call { function, args, .. }
+            if *function == &NATIVE_BUILTIN
+                && let [Expr::Literal { value: name, .. }, args @ ..] = args.as_slice() =>
+        {
+            format!("{}({})", name.as_str().unwrap_or_default(), list(args))
         }
         Expr::Call { function, args, .. } => format!("{}({})", function.name(), list(args)),
         Expr::Array { elements, .. } => format!("ARRAY[{}]", list(elements)),
