@@ -187,8 +187,8 @@ pub struct LsmEngine {
     scrub: ScrubState,
     space: SpaceState,
     failure: OnceLock<Error>,
-    /// Locked while the engine is open: a restarted node may open it before the last reader of the old one is gone.
-    _lock: File,
+    /// Locked until the engine is closed or dropped. Held for a moment, by [`Engine::close`].
+    lock: Mutex<Option<File>>,
 }
 
 /// The inventory of tables, and the manifest that records it.
@@ -261,7 +261,7 @@ impl LsmEngine {
             scrub: ScrubState::open(path),
             space: SpaceState::new(files),
             failure: OnceLock::new(),
-            _lock: lock,
+            lock: Mutex::new(Some(lock)),
         })
     }
 
@@ -496,6 +496,16 @@ impl Engine for LsmEngine {
 
     fn end_service(&self) {
         self.pace.stop_workers();
+    }
+
+    fn close(&self) {
+        self.failure.get_or_init(|| Error::Poisoned("the engine is closed".into()));
+        // Each writer checks for a failure under one of these locks.
+        drop(self.writer.lock());
+        drop(self.flushing.lock());
+        drop(self.compacting.lock());
+        drop(self.book.lock());
+        drop(self.lock.lock().take());
     }
 
     fn keep_memory(&self) -> Option<Box<dyn Send>> {
