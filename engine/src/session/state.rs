@@ -320,7 +320,7 @@ impl Session {
         let temporary = self.path.temporary.zip(self.gateway.catalog.latest());
         let has_temporary = temporary.is_some_and(|(schema, view)| view.child_objects(schema.0).next().is_some());
         let kinds = [
-            (self.settings.has_changed_settings(), "a setting"),
+            (self.settings.has_session_values(), "a setting"),
             (has_temporary, "a temporary object"),
             (self.state.channels.is_listening(), "a LISTEN"),
             (self.state.keeper.has_claims(LockScope::Session), "an advisory lock"),

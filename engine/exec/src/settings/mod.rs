@@ -144,7 +144,13 @@ impl Default for Settings {
 impl Settings {
     /// Whether any setting differs from its value at the start of the session.
     pub fn has_changed_settings(&self) -> bool {
-        !self.values.is_empty() || !self.own.is_empty()
+        let is_new = |name: &Arc<str>| !self.defaults.contains_key(&SettingKey::Own(name.clone()));
+        self.has_session_values() || self.own.iter().any(is_new)
+    }
+
+    /// Whether a SET that is not local is in effect.
+    pub fn has_session_values(&self) -> bool {
+        !self.values.is_empty()
     }
 
     /// All defaults.

@@ -218,6 +218,7 @@ async fn state_that_the_pool_discards_is_logged() {
         ("SELECT set_config('app.user', 'ann', false)", true),
         ("CREATE TEMPORARY TABLE scratch (a INT)", true),
         ("SELECT pg_advisory_lock(1)", true),
+        ("SELECT set_config('app.user', 'ann', true)", false),
         ("SET LOCAL lock_timeout = '1s'; SELECT 1", false),
         ("CREATE TEMPORARY TABLE scratch (a INT) ON COMMIT DROP", false),
         ("SELECT pg_advisory_xact_lock(2)", false),
