@@ -8,7 +8,7 @@
 #   fill     loads a table that has the index, and searches it; pgvector needs about 8 minutes for it
 #   sorted   Quorate's recall after such a load in an order by topic
 #   replace  Quorate's recall after half of the rows were replaced by those of other topics
-#   large    Quorate's CREATE INDEX and recall with ten times the rows; runs only if it is named
+#   large    CREATE INDEX and recall with ten times the rows; needs about 20 minutes, and runs only if it is named
 #
 # PGBIN holds a PostgreSQL with pgvector, which the user postgres may read:
 #   micromamba create -p /var/tmp/pgvector -c conda-forge postgresql=18 pgvector; export PGBIN=/var/tmp/pgvector/bin

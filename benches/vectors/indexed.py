@@ -170,18 +170,22 @@ def replace(bench: Bench) -> None:
 
 def large(bench: Bench) -> None:
     """Each row and query is the mean of two embeddings. Such vectors form no topics, so they are harder to search than real ones."""
-    server, random = bench.quorate, np.random.RandomState(0)
+    servers, random = [bench.pgvector, bench.quorate], np.random.RandomState(0)
 
     def mixed(vectors: np.ndarray) -> np.ndarray:
         sums = vectors + random.permutation(vectors)
         return sums / np.linalg.norm(sums, axis=1, keepdims=True)
 
+    def built_in_parts(server: Server) -> Took:
+        create(bench, server)
+        for start in range(0, len(rows), 10 * BATCH):
+            server.load(rows[start : start + 10 * BATCH], "vector", start)
+        server.settle()
+        return time_with_index(server, lambda: server.run(CREATE_INDEX))
+
     rows = np.concatenate([mixed(bench.rows) for _ in range(LARGE)])
-    create(bench, server)
-    for start in range(0, len(rows), 10 * BATCH):
-        server.load(rows[start : start + 10 * BATCH], "vector", start)
-    server.settle()
-    took = time_with_index(server, lambda: server.run(CREATE_INDEX))
-    emit("large CREATE INDEX", rows=len(rows), seconds=took.elapsed, cpu_seconds=took.cpu)
+    # A graph that outgrows this memory is built many times more slowly.
+    bench.pgvector.run("SET maintenance_work_mem = '4GB'")
+    emit_times("large CREATE INDEX", *([built_in_parts(server)] for server in servers))
     search = Search(mixed(bench.queries)[:FILTERED_QUERIES], rows, np.arange(len(rows)))
-    search.curves("large", [server], least_recall=0.9)
+    emit_times(f"large search at a recall of {RECALL}", *search.curves("large", servers, least_recall=0.9))
