@@ -22,7 +22,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
             }
 
             fn from_row(mut row: ::quorate::Row, map: &::quorate::ColumnMap) -> ::quorate::Result<Self> {
-                <Self as ::quorate::FromRow>::from_fields(row.fields(), map)
+                <Self as ::quorate::FromRow>::from_fields(::quorate::database::Fields::of_row(&mut row), map)
             }
 
             fn from_fields(

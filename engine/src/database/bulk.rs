@@ -151,7 +151,7 @@ macro_rules! insert_all {
             /// ```
             ///
             /// # Errors
-            /// A row is refused ([`Error::context`] gives its number, from 1). No row is kept then.
+            /// A row is refused ([`Error::context`] gives its number from 1, except for a foreign key). No row is kept then.
             pub fn insert_all<'a>(
                 &'a self,
                 table: &'a str,

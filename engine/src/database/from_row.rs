@@ -104,6 +104,7 @@ impl ColumnMap {
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be read from a row",
     note = "add `#[derive(quorate::FromRow)]` to a struct, or read a tuple, a single value or a `quorate::Row`",
+    note = "each element of a tuple must implement `quorate::FromValue`",
     note = "read text as `String`; the types of chrono, jiff, time and rust_decimal need the feature of that name"
 )]
 pub trait FromRow: Sized {
@@ -143,7 +144,7 @@ impl<T: FromValue> FromRow for T {
     }
 
     fn from_row(mut row: Row, map: &ColumnMap) -> Result<T> {
-        Self::from_fields(row.fields(), map)
+        Self::from_fields(Fields::of_row(&mut row), map)
     }
 
     fn from_fields(mut fields: Fields<'_>, map: &ColumnMap) -> Result<T> {
@@ -159,7 +160,7 @@ macro_rules! tuples {
             }
 
             fn from_row(mut row: Row, map: &ColumnMap) -> Result<Self> {
-                Self::from_fields(row.fields(), map)
+                Self::from_fields(Fields::of_row(&mut row), map)
             }
 
             fn from_fields(mut fields: Fields<'_>, map: &ColumnMap) -> Result<Self> {

@@ -49,6 +49,7 @@ pub trait AsyncFunc<A, R>: Fn(A) -> <Self as AsyncFunc<A, R>>::Fut {
     type Fut: Future<Output = R>;
 }
 
+#[diagnostic::do_not_recommend]
 impl<A, R, F, Fut> AsyncFunc<A, R> for F
 where
     F: Fn(A) -> Fut,

@@ -52,12 +52,6 @@ impl ColumnIndex for &str {
 }
 
 impl Row {
-    /// The values, for [`FromRow::from_fields`]. For the derive macro only.
-    #[doc(hidden)]
-    pub fn fields(&mut self) -> Fields<'_> {
-        Fields::new(&self.columns, &mut self.values, &self.context)
-    }
-
     pub(super) fn text_context(&self) -> Option<&TypeContext> {
         self.context.as_deref()
     }
@@ -129,6 +123,11 @@ impl<'a> Fields<'a> {
         context: &'a TextContext,
     ) -> Fields<'a> {
         Fields { columns, source: FieldSource::Values(values), context }
+    }
+
+    /// The values of an owned row.
+    pub fn of_row(row: &'a mut Row) -> Fields<'a> {
+        Fields::new(&row.columns, &mut row.values, &row.context)
     }
 
     /// The row at which a reader stands.

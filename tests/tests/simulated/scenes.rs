@@ -137,6 +137,18 @@ fn a_closure_tells_nothing_that_was_never_committed() {
 }
 
 #[test]
+fn an_error_of_the_application_tells_nothing_that_was_never_committed() {
+    let told = beside_a_commit_that_never_is(async |db| {
+        let refused = db.try_transaction(async |tx| -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
+            let b: i32 = tx.query_one("SELECT b FROM t WHERE a = 1 FOR UPDATE", ()).await?;
+            Err(format!("b is {b}").into())
+        });
+        Ok(refused.await.unwrap_err().to_string())
+    });
+    assert_eq!(told.unwrap(), "b is 5");
+}
+
+#[test]
 fn a_statement_fails_with_nothing_that_was_never_committed() {
     let ended = beside_a_commit_that_never_is(async |db| {
         db.execute("UPDATE t SET b = 12 / (b - 1) WHERE a = 1", ()).await?;

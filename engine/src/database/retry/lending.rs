@@ -48,7 +48,8 @@ impl Database {
     /// The closure's own error, or an error of [`Database::transaction`] converted by `From`.
     pub async fn try_transaction<T, E, F>(&self, f: F) -> Result<T, E>
     where
-        E: From<Error> + 'static,
+        // The compiler quotes the next line when it cannot infer the type.
+        E: From<Error> + 'static, // Name it in the closure: `async |tx| -> Result<_, AppError> { ... }`
         for<'r> F: AsyncFnMut(&'r Transaction) -> Result<T, E> + AsyncFuncOnce<&'r Transaction, Fut: Send>,
         F: Send + Sync,
     {
@@ -61,7 +62,7 @@ impl Database {
     /// As [`Database::try_transaction`].
     pub async fn try_transaction_with<T, E, F>(&self, options: TxOptions, mut f: F) -> Result<T, E>
     where
-        E: From<Error> + 'static,
+        E: From<Error> + 'static, // Name it in the closure: `async |tx| -> Result<_, AppError> { ... }`
         for<'r> F: AsyncFnMut(&'r Transaction) -> Result<T, E> + AsyncFuncOnce<&'r Transaction, Fut: Send>,
         F: Send + Sync,
     {

@@ -1,7 +1,7 @@
 //! Rows that a program gives to a COPY as values, in place of data to decode.
 
 use super::{BATCH_ROWS, CopyIn, CopyInputRow, copy_from_plan};
-use crate::error::{Error, Result};
+use crate::error::{Error, Result, SqlState};
 use crate::session::Session;
 use quorate_types::{Type, TypeContext, Value};
 
@@ -55,7 +55,11 @@ impl CopyIn {
     pub(super) fn blame_given_row(&self, error: Error, number: u64) -> Error {
         // Data exceptions, violated constraints, and exceptions raised by triggers.
         let is_of_row = error.sqlstate().is_some_and(|state| matches!(&state.as_str()[..2], "22" | "23" | "P0"));
-        if is_of_row && self.given.count > 0 { self.add_row_context(error, number, None) } else { error }
+        // Foreign keys are checked for a whole batch. The detail of their error has the key.
+        if !is_of_row || self.given.count == 0 || error.is(SqlState::FOREIGN_KEY_VIOLATION) {
+            return error;
+        }
+        self.add_row_context(error, number, None)
     }
 
     fn add_row_context(&self, error: Error, number: u64, field: Option<usize>) -> Error {

@@ -80,6 +80,9 @@ async fn a_refused_row_is_named_and_nothing_is_kept() {
         assert!(error.context().is_some_and(|it| it.ends_with(&format!("COPY item, row 1003{place}"))), "{error:?}");
         assert_eq!(count(&db).await, 0);
     }
+    db.batch("CREATE TABLE part (id int PRIMARY KEY, parent int REFERENCES part)").await.unwrap();
+    let orphan = db.insert_all("part", &[], [(1, 1), (2, 9)]).await.unwrap_err();
+    assert_eq!((orphan.sqlstate(), orphan.context()), (Some(SqlState::FOREIGN_KEY_VIOLATION), None));
     for (row, message) in [
         (params! { size: 1, id: 1 }, "the row has a value for \"size\", which is not among the inserted columns"),
         (params! { id: 1, id: 2 }, "the row has two values for column \"id\""),
