@@ -72,6 +72,11 @@ impl<'a> Field<'a> {
         matches!(self.storage, Storage::Value | Storage::Json)
     }
 
+    /// The struct of a flattened field.
+    pub(crate) fn flattened_type(&self) -> &'a Type {
+        self.optional_type().unwrap_or(self.ty)
+    }
+
     /// The `T` of a field whose type is written as `Option<T>`.
     pub(crate) fn optional_type(&self) -> Option<&'a Type> {
         let mut ty = self.ty;

@@ -2,8 +2,7 @@
 
 use crate::field::{Field, Storage, fields_of};
 use proc_macro2::TokenStream as Tokens;
-use quote::{quote, quote_spanned};
-use syn::spanned::Spanned as _;
+use quote::quote;
 use syn::{DeriveInput, Error, Member, parse_quote};
 
 pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
@@ -23,7 +22,8 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
 }
 
 fn implement(input: &DeriveInput, fields: &[Field<'_>], is_reference: bool) -> Tokens {
-    let (name, (_, arguments, _)) = (&input.ident, input.generics.split_for_impl());
+    let name = &input.ident;
+    let (_, arguments, _) = input.generics.split_for_impl();
     let mut generics = input.generics.clone();
     generics.make_where_clause().predicates.push(parse_quote!(Self: ::std::marker::Send));
 
@@ -32,7 +32,8 @@ fn implement(input: &DeriveInput, fields: &[Field<'_>], is_reference: bool) -> T
     if is_reference {
         generics.params.insert(0, parse_quote!('__params));
         generics.make_where_clause().predicates.extend(fields.iter().filter_map(|field| {
-            let (ty, part) = (field.ty, field.optional_type().unwrap_or(field.ty));
+            let ty = field.ty;
+            let part = field.flattened_type();
             match field.storage {
                 Storage::Value => Some::<syn::WherePredicate>(parse_quote!(#reference #ty: ::quorate::IntoValue)),
                 Storage::Flattened => Some(parse_quote!(#reference #part: ::quorate::database::StructParams)),
@@ -80,7 +81,8 @@ fn implement(input: &DeriveInput, fields: &[Field<'_>], is_reference: bool) -> T
 
 /// The expression for the names of a field's values.
 fn names_of(field: &Field<'_>, reference: &Tokens) -> Tokens {
-    let (name, part) = (&field.name, field.optional_type().unwrap_or(field.ty));
+    let name = &field.name;
+    let part = field.flattened_type();
     match field.storage {
         Storage::Flattened => quote!(<#reference #part as ::quorate::database::StructParams>::field_names()),
         _ => quote!([::std::borrow::Cow::Borrowed(#name)]),
@@ -89,9 +91,9 @@ fn names_of(field: &Field<'_>, reference: &Tokens) -> Tokens {
 
 /// The statement that appends the values of a field to `values`.
 fn append_values(field: &Field<'_>, borrow: &Tokens, reference: &Tokens) -> Tokens {
-    let (member, ty) = (&field.member, field.ty);
+    let Field { member, ty, .. } = field;
     let json = quote!(::quorate::convert::Json);
-    let into_value = quote_spanned!(ty.span()=> ::quorate::IntoValue::into_value);
+    let into_value = quote!(::quorate::IntoValue::into_value);
     let names = names_of(field, reference);
     match (field.storage, field.optional_type()) {
         (Storage::Flattened, None) => quote!(::quorate::Params::append_values(#borrow self.#member, values);),

@@ -38,8 +38,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
 fn by_name(fields: &[Field<'_>]) -> Tokens {
     let names = fields.iter().filter(|field| field.has_column()).map(|field| &field.name);
     let optional = fields.iter().filter(|field| field.has_default).map(|field| &field.name);
-    let flattened = fields.iter().filter(|field| field.storage == Storage::Flattened);
-    let flattened = flattened.map(|field| field.optional_type().unwrap_or(field.ty));
+    let flattened = fields.iter().filter(|field| field.storage == Storage::Flattened).map(Field::flattened_type);
     quote! {
         ::quorate::ColumnMap::of_struct(
             columns,

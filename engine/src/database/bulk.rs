@@ -1,7 +1,7 @@
 //! The bulk insert: the items of an iterator become the rows of a `COPY ... FROM STDIN`, without being written as text.
 //!
 //! ```text
-//!  iterator ─► Params ─► values in the order of the columns ─► fitted as parameters are ─► the batches of the COPY
+//!  iterator ─► Params ─► values in column order ─► fitted as parameters are ─► batches of the COPY
 //! ```
 
 use super::named::ParamNames;
@@ -133,15 +133,15 @@ fn push_row(copy: &mut CopyIn, mut row: Vec<Value>, types: &[Type]) -> Result<bo
 macro_rules! insert_all {
     ($($type:ident)*) => { $(
         impl $type {
-            /// Inserts the rows of an iterator as fast as COPY, and returns their number. The iterator is read a batch at
-            /// a time, so it may be of any length.
+            /// Inserts the rows of an iterator as fast as COPY, and returns their number. The iterator is read a batch
+            /// at a time, so it may be of any length.
             ///
-            /// `table` is written as in SQL, with a schema or quotes if it needs them. `columns` are exact names. A tuple
-            /// has one value for each, and a struct with `#[derive(Params)]` has a field for each. An empty list means
-            /// all columns of the table for tuples, and all fields for structs. Other columns get their defaults.
+            /// `table` is written as in SQL, with a schema or quotes if it needs them. `columns` are exact names. A
+            /// tuple has one value for each, and a struct with `#[derive(Params)]` has a field for each. An empty list
+            /// means all columns of the table for tuples, and all fields for structs. Other columns get their defaults.
             ///
-            /// Rights, triggers, constraints and row-level security apply as for `COPY ... FROM`. The call is not run again
-            /// after a conflict, since the iterator can be read only once.
+            /// Rights, triggers, constraints and row-level security apply as for `COPY ... FROM`. The call is not run
+            /// again after a conflict, since the iterator can be read only once.
             ///
             /// ```
             /// # async fn example(db: quorate::Database) -> quorate::Result<()> {
@@ -151,14 +151,15 @@ macro_rules! insert_all {
             /// ```
             ///
             /// # Errors
-            /// A row is refused ([`Error::context`] gives its number from 1, except for a foreign key). No row is kept then.
+            /// A row is refused ([`Error::context`] gives its number from 1, except for a foreign key). No row is kept
+            /// then.
             pub fn insert_all<'a>(
                 &'a self,
                 table: &'a str,
                 columns: &'a [&'a str],
                 rows: impl IntoIterator<Item: Params, IntoIter: Send + 'a>,
             ) -> BoxFuture<'a, Result<u64>> {
-                // The box hides the iterator's type: a future that holds a closure over references is not provably `Send`.
+                // A future that holds a closure over references is not provably `Send`, so the box hides that type.
                 self.insert_rows(table, columns, Box::new(rows.into_iter()))
             }
 

@@ -99,7 +99,8 @@ pub trait ExecutorMethods: sealed::Sealed + Send + Sync {
 /// Implements each method by that of `$target`, whose future `$boxed` puts into a box.
 macro_rules! forward_methods {
     ($target:ty, $boxed:path) => {
-        forward_methods!(@queries $target, $boxed, query: Rows<T>, query_all: Vec<T>, query_one: T, query_opt: Option<T>);
+        forward_methods!(@queries $target, $boxed, query: Rows<T>, query_all: Vec<T>);
+        forward_methods!(@queries $target, $boxed, query_one: T, query_opt: Option<T>);
 
         fn execute<'a>(&'a self, sql: impl ToStatement + 'a, params: impl Params + 'a) -> BoxFuture<'a, Result<u64>> {
             $boxed(<$target>::execute(self, sql, params))

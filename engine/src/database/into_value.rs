@@ -12,7 +12,7 @@ use std::sync::Arc;
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be written as a SQL value",
     note = "add `#[derive(quorate::IntoValue)]` to an enum or a newtype, or wrap the value in `quorate::convert::Json`",
-    note = "a reference needs `Clone`, and the types of chrono, jiff, time and rust_decimal need the feature of that name"
+    note = "a reference needs `Clone`; the types of chrono, jiff, time and rust_decimal need their Cargo feature"
 )]
 pub trait IntoValue {
     /// The SQL value.

@@ -219,8 +219,7 @@ impl Database {
         let mut attempts = Attempts::new(self, options);
         loop {
             let tx = attempts.begin().await?;
-            let (f, inside) = (&f, &tx);
-            let returned = tx.nested_call_detector().run_enclosed(move || call_closure(f, inside)).await;
+            let returned = tx.nested_call_detector().run_enclosed(|| call_closure(&f, &tx)).await;
             if let Some(outcome) = attempts.finish(tx, returned).await {
                 return outcome;
             }
@@ -258,7 +257,8 @@ impl<'a> Attempts<'a> {
         Ok(tx)
     }
 
-    /// Ends an attempt whose closure has returned. Gives the outcome for the caller, or `None` if another attempt is due.
+    /// Ends an attempt whose closure has returned. Gives the outcome for the caller, or `None` if another attempt is
+    /// due.
     pub(super) async fn finish<T, E>(&mut self, tx: Transaction, returned: Result<T, E>) -> Option<Result<T, E>>
     where
         E: From<Error> + 'static,
@@ -269,7 +269,8 @@ impl<'a> Attempts<'a> {
                 Err(error) => error,
             },
             Err(error) => {
-                // Only an `Error` can be inspected. The transaction knows the failure that another type may have wrapped.
+                // Only an `Error` can be inspected. The transaction knows the failure that another type may have
+                // wrapped.
                 let mut own = Some(error);
                 let known = (&mut own as &mut dyn Any).downcast_mut::<Option<Error>>().and_then(Option::take);
                 match roll_back(tx, known).await {
@@ -310,8 +311,9 @@ impl<'a> Attempts<'a> {
     }
 }
 
-/// Rolls back the attempt of a closure that has failed, and returns the error that counts: a retryable failure that kept
-/// it from committing, a failure to confirm its reads, or `error`. The flag says whether the closure has committed by itself.
+/// Rolls back the attempt of a closure that has failed, and returns the error that counts: a retryable failure that
+/// kept it from committing, a failure to confirm its reads, or `error`. The flag says whether the closure has committed
+/// by itself.
 #[crate::boxed]
 async fn roll_back(tx: Transaction, error: Option<Error>) -> (Option<Error>, bool) {
     let error = tx.confirm_speculative_reads().await.err().or(error);

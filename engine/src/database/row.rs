@@ -146,7 +146,8 @@ impl<'a> Fields<'a> {
     /// As [`Row::get`].
     #[inline]
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
-        let (columns, context) = (&self.columns[..], self.context.as_deref());
+        let columns = &self.columns[..];
+        let context = self.context.as_deref();
         let values = match &self.source {
             FieldSource::Values(values) => &values[..],
             FieldSource::Shared(values) => values,

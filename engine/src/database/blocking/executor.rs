@@ -1,4 +1,5 @@
-//! [`Executor`] without `async`. The methods are in a supertrait for the reason that [`crate::database::executor`] gives.
+//! [`Executor`] without `async`. The methods are in a supertrait for the reason that [`crate::database::executor`]
+//! gives.
 
 use super::{Database, Rows, Session, Transaction};
 use crate::database::executor::sealed::Sealed;
@@ -7,8 +8,8 @@ use crate::error::Result;
 use std::io::{Read, Write};
 use std::ops::Deref;
 
-/// A [`Database`], a [`Session`], a [`Transaction`], or a pointer to one; see [`crate::Executor`]. It has the methods of
-/// [`ExecutorMethods`].
+/// A [`Database`], a [`Session`], a [`Transaction`], or a pointer to one; see [`crate::Executor`]. It has the methods
+/// of [`ExecutorMethods`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot run blocking statements",
     note = "pass a `quorate::blocking::Database`, `Session` or `Transaction`; async code uses `quorate::Executor`"

@@ -1,6 +1,8 @@
-//! Types of other crates as parameters and columns, each behind the feature of the crate's name, and the wrapper `Json`.
+//! Types of other crates as parameters and columns, each behind the feature of the crate's name, and the wrapper
+//! `Json`.
 //!
-//! SQL counts microseconds from the year 2000, the crates count nanoseconds from 1970; digits below a microsecond are dropped.
+//! SQL counts microseconds from the year 2000, the crates count nanoseconds from 1970; digits below a microsecond are
+//! dropped.
 //!
 //! Invariant: a value that the Rust type cannot hold (infinity, a month as a duration, a 30th digit) is an error, never rounded.
 
@@ -21,7 +23,8 @@ mod time;
 #[cfg(feature = "uuid")]
 mod uuid;
 
-// The crate's root does not export it: there it would clash with `sql::types::Json` in programs that import both with `*`.
+// The crate's root does not export it: there it would clash with `sql::types::Json` in programs that import both with
+// `*`.
 #[cfg(feature = "serde_json")]
 pub use self::serde_json::Json;
 

@@ -15,7 +15,8 @@ from_value! {
     Ipv6Addr: Value::Text(text) => parse_host(&text, "/128");
 }
 
-/// Parses the address of a single host, which `cidr` writes with `full_mask`. Any other mask would be lost, so it fails.
+/// Parses the address of a single host, which `cidr` writes with `full_mask`. Any other mask would be lost, so it
+/// fails.
 fn parse_host<T: std::str::FromStr>(text: &str, full_mask: &str) -> Option<T> {
     text.strip_suffix(full_mask).unwrap_or(text).parse().ok()
 }

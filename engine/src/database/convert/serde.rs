@@ -1,7 +1,7 @@
 //! [`Row`] as `serde::Serialize`: SQL's `to_json` of the row, except that no digit is lost.
 //!
-//! Most readers of JSON turn a fraction into a binary float. So a `numeric` is always a string, and a number inside a JSON
-//! column is a string if no Rust number has its digits.
+//! Most readers of JSON turn a fraction into a binary float. So a `numeric` is always a string, and a number inside a
+//! JSON column is a string if no Rust number has its digits.
 
 use crate::database::Row;
 use crate::sql::types::json_text::{self, Parts};

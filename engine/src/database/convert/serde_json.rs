@@ -18,8 +18,8 @@ from_value! {
     };
 }
 
-/// A value that is stored as JSON: in a column of type `json` or `jsonb`, or as text. `Option<Json<T>>` reads and writes
-/// SQL's NULL, and `Json<Option<T>>` JSON's `null`.
+/// A value that is stored as JSON: in a column of type `json` or `jsonb`, or as text. `Option<Json<T>>` reads and
+/// writes SQL's NULL, and `Json<Option<T>>` JSON's `null`.
 ///
 /// ```
 /// # async fn example(db: quorate::Database) -> quorate::Result<()> {

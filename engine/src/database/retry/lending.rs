@@ -1,8 +1,8 @@
 //! [`Database::try_transaction`]: closures that lend their captured variables to their future.
 //!
 //! Such a closure is an `AsyncFnMut`, whose future stable Rust cannot name in a bound. Nor can the compiler infer that
-//! the future is `Send` once the closure borrows. But each async closure is also a `FnOnce`, whose future has a name and
-//! runs the same body. So the bound is put on that future, and [`ClosureFuture`] carries it over.
+//! the future is `Send` once the closure borrows. But each async closure is also a `FnOnce`, whose future has a name
+//! and runs the same body. So the bound is put on that future, and [`ClosureFuture`] carries it over.
 
 use super::{Attempts, TxOptions};
 use crate::database::{Database, Transaction};
@@ -23,8 +23,8 @@ impl<A, F: FnOnce(A) -> Fut, Fut: Future> AsyncFuncOnce<A> for F {
 }
 
 impl Database {
-    /// Like [`Database::transaction`], for a closure that owns or changes the variables that it captures, or returns the
-    /// application's own error.
+    /// Like [`Database::transaction`], for a closure that owns or changes the variables that it captures, or returns
+    /// the application's own error.
     ///
     /// **The closure may run several times.** It runs again whenever a conflict has failed its transaction, even if it
     /// has wrapped or ignored that error. Changes to captured variables are not undone in between, and may stem from
@@ -96,9 +96,9 @@ async fn call_by_reference<R>(f: &mut impl AsyncFnMut(&Transaction) -> R, tx: &T
 }
 
 // SAFETY: `new` is the only constructor. The future holds `tx`, which is `Sync`; references to the closure and its
-// captured variables, which are `Send` and `Sync`; and the state of the closure's body. The future of `FnOnce` has the same
-// body, and is `Send`. Stable Rust implements these traits only for functions, closures and pointers to them, so the two
-// calls cannot differ otherwise. The output is returned by the poll that makes it, and is never stored.
+// captured variables, which are `Send` and `Sync`; and the state of the closure's body. The future of `FnOnce` has the
+// same body, and is `Send`. Stable Rust implements these traits only for functions, closures and pointers to them, so
+// the two calls cannot differ otherwise. The output is returned by the poll that makes it, and is never stored.
 #[expect(unsafe_code, reason = "stable Rust cannot require the future of an `AsyncFnMut` to be `Send`")]
 unsafe impl<R> Send for ClosureFuture<'_, R> {}
 

@@ -27,8 +27,8 @@ impl CopyIn {
         &self.run.env().types
     }
 
-    /// Adds a row whose values have the [outward](Type::outward) types of the fields. Returns whether another may follow
-    /// before [`Session::copy_pushed_rows`] is called.
+    /// Adds a row whose values have the [outward](Type::outward) types of the fields. Returns whether another may
+    /// follow before [`Session::copy_pushed_rows`] is called.
     pub(crate) fn push_row(&mut self, mut row: Vec<Value>) -> Result<bool> {
         for (at, (value, ty)) in row.iter_mut().zip(self.field_types()).enumerate() {
             if ty.has_named() {
@@ -50,8 +50,8 @@ impl CopyIn {
         self.add_row_context(error, self.given.count + 1, field)
     }
 
-    /// Names the row `number` in an error that it has caused on its way into the table. Errors of the transaction or the
-    /// node concern no row, and data to decode have PostgreSQL's context.
+    /// Names the row `number` in an error that it has caused on its way into the table. Errors of the transaction or
+    /// the node concern no row, and data to decode have PostgreSQL's context.
     pub(super) fn blame_given_row(&self, error: Error, number: u64) -> Error {
         // Data exceptions, violated constraints, and exceptions raised by triggers.
         let is_of_row = error.sqlstate().is_some_and(|state| matches!(&state.as_str()[..2], "22" | "23" | "P0"));
