@@ -119,8 +119,8 @@ impl Builder {
         self
     }
 
-    /// Runs the database's background work on threads of its own, so that it outlives the tokio runtime that opens it. A
-    /// database in a `static` that several `#[tokio::test]`s share needs that; see [`Database::temporary_copy`].
+    /// Runs the database's background work on threads of its own, so that it outlives the tokio runtime that opens it.
+    /// A database in a `static` that several `#[tokio::test]`s share needs that; see [`Database::temporary_copy`].
     #[must_use]
     pub fn own_threads(self) -> Builder {
         Builder { has_own_threads: true, ..self }

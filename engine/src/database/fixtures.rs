@@ -1,7 +1,7 @@
 //! Handles on other SQL databases of an instance, and temporary copies of one, as tests need them.
 //!
-//! A copy is listed in its node's [`TemporaryCopies`] with the token of its handle. Closing the handle cancels the token,
-//! and so does dropping the last [`CopyLease`]. Whichever comes first removes the database.
+//! A copy is listed in its node's [`TemporaryCopies`] with the token of its handle. Closing the handle cancels the
+//! token, and so does dropping the last [`CopyLease`]. Whichever comes first removes the database.
 
 use super::handle::Database;
 use crate::error::Result;
@@ -34,8 +34,8 @@ impl Database {
     }
 
     /// Copies this SQL database under a new name, by `CREATE DATABASE ... TEMPLATE`, and returns a handle on the copy.
-    /// The copy is removed when that handle or this one is closed, or in the background once nothing uses it. Roles belong
-    /// to the instance, so all copies share them.
+    /// The copy is removed when that handle or this one is closed, or in the background once nothing uses it. Roles
+    /// belong to the instance, so all copies share them.
     ///
     /// Each `#[tokio::test]` has a runtime that ends with it, so a template that tests share needs
     /// [threads of its own](crate::Builder::own_threads):
@@ -97,9 +97,9 @@ impl Drop for CopyLease {
             return;
         }
         self.closed.cancel();
-        let node = self.node.clone();
-        let gateway = node.gateway();
-        gateway.runtime.clone().try_spawn(async move { node.handles().copies.remove_closed(&gateway).await });
+        let registry = self.node.embedded_state().registry.clone();
+        let gateway = self.node.gateway();
+        gateway.runtime.clone().try_spawn(async move { registry.copies.remove_closed(&gateway).await });
     }
 }
 

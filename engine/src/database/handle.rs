@@ -19,8 +19,8 @@ use std::sync::Arc;
 
 /// A database: in memory, in a directory, or a member of a cluster. Clones share it.
 ///
-/// If it is dropped without [`close`](Database::close), it lives on for as long as a handle that came from it does, such
-/// as a [`Session`]. Then it stops in the background, and no commit is lost.
+/// If it is dropped without [`close`](Database::close), it lives on for as long as a handle that came from it does,
+/// such as a [`Session`]. Then it stops in the background, and no commit is lost.
 ///
 /// ```
 /// # #[tokio::main]
@@ -131,9 +131,9 @@ impl Database {
         Ok(self.pool.host_node()?.metrics().await)
     }
 
-    /// Closes this handle, its clones and all that came from it. Running statements are cancelled, open transactions are
-    /// rolled back, and every further call fails with [`Closed`](crate::ErrorKind::Closed). If this handle opened the
-    /// database, its node stops too: everything is on disk, and the directory is free. Closing twice does nothing.
+    /// Closes this handle, its clones and all that came from it. Running statements are cancelled, open transactions
+    /// are rolled back, and every further call fails with [`Closed`](crate::ErrorKind::Closed). If this handle opened
+    /// the database, its node stops too: everything is on disk, and the directory is free. Closing twice does nothing.
     ///
     /// # Errors
     /// The failure that had stopped the database earlier, if any.

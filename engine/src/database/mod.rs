@@ -95,13 +95,11 @@ pub use named::StructParams;
 pub use node::NodeBuilder;
 pub use notifications::Notifications;
 pub use params::{Params, PositionalParams};
-pub(crate) use pool::HandleRegistry;
 pub use retry::{AsyncFunc, AsyncFuncOnce, Isolation, RetryHook, TxOptions};
 #[doc(hidden)]
 pub use row::Fields;
 pub use row::{ColumnIndex, Row};
 pub use rows::Rows;
-pub(crate) use serve::ServedUrls;
 pub use session::Session;
 pub use statement::{Statement, ToStatement};
 pub use transaction::Transaction;

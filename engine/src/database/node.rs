@@ -1,7 +1,8 @@
 //! A member of a cluster in the caller's process, and its database handle.
 
 use super::handle::Database;
-use super::pool::default_params;
+use super::pool::{HandleRegistry, default_params};
+use super::serve::ServedUrls;
 use crate::error::{Error, ErrorKind, Result};
 use crate::node::MemoryBudget;
 use crate::node::{JoinToken, Locality, Network, Node, NodeOptions};
@@ -9,6 +10,7 @@ use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The pause between two polls of the ranges.
@@ -25,6 +27,13 @@ pub struct NodeBuilder {
     query_memory: Option<u64>,
     txn_memory: Option<u64>,
     holds_version: bool,
+}
+
+/// The state that all handles on one node share.
+#[derive(Default)]
+pub(super) struct EmbeddedState {
+    pub(super) registry: Arc<HandleRegistry>,
+    pub(super) served: ServedUrls,
 }
 
 impl Node {
@@ -55,6 +64,22 @@ impl Node {
     #[must_use]
     pub fn db(&self) -> Database {
         Database::on_node(self, false, default_params())
+    }
+
+    /// Closes the handles of [`Node::db`], hands leaderships over, makes the engine durable, and ends every task and
+    /// thread of the node. Its directory can then be opened again.
+    ///
+    /// # Errors
+    /// The failure that had stopped the store earlier, if any.
+    #[crate::boxed]
+    pub async fn shutdown(&self) -> Result<()> {
+        self.embedded_state().registry.close_all(&self.gateway()).await;
+        self.hand_over_and_stop().await
+    }
+
+    pub(super) fn embedded_state(&self) -> Arc<EmbeddedState> {
+        let state = self.embedded.get_or_init(|| Arc::new(EmbeddedState::default()));
+        state.clone().downcast().unwrap_or_else(|_| unreachable!("only this function fills the slot"))
     }
 
     /// Waits until every range has `count` voting replicas, so that the cluster survives the loss of a minority of them. Of an even

@@ -5,7 +5,7 @@
 
 mod registry;
 
-pub(crate) use registry::HandleRegistry;
+pub(super) use registry::HandleRegistry;
 
 use super::connection::Connection;
 use super::fixtures::CopyLease;
@@ -53,7 +53,7 @@ impl OpenPool {
 impl ConnectionPool {
     /// `owned`: the node stops with the database.
     pub(super) fn new(node: &Node, owned: bool, params: StartupParams) -> Arc<ConnectionPool> {
-        let registry = node.handles().clone();
+        let registry = node.embedded_state().registry.clone();
         ConnectionPool {
             runtime: node.gateway().runtime.clone(),
             params,
@@ -148,10 +148,10 @@ impl ConnectionPool {
     pub(super) async fn close(&self) -> Result<()> {
         let _closing = self.closing.lock().await;
         let gateway = self.gateway();
-        let served = self.with_open(|open| open.node.served.clone());
+        let shared = self.with_open(|open| open.node.embedded_state());
         self.closed.cancel();
-        if let Ok(served) = served {
-            served.close(self).await;
+        if let Ok(shared) = shared {
+            shared.served.close(self).await;
         }
         let owned = self.owned.lock().take();
         match (owned, gateway) {

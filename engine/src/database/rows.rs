@@ -78,8 +78,8 @@ impl<T: FromRow> Rows<T> {
         Ok(rows)
     }
 
-    /// The next row; `None` after the last. Dropping the future while it waits cancels the query, and the next call says
-    /// so. In a loop around `select!`, use [`Rows::into_stream`], which keeps that future.
+    /// The next row; `None` after the last. Dropping the future while it waits cancels the query, and the next call
+    /// says so. In a loop around `select!`, use [`Rows::into_stream`], which keeps that future.
     ///
     /// # Errors
     /// The query failed; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.

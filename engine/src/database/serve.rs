@@ -16,7 +16,7 @@ use tokio::sync::Mutex;
 
 /// The URLs of a node's handles. Locked while a listener starts or ends.
 #[derive(Default)]
-pub(crate) struct ServedUrls(Mutex<Vec<ServedUrl>>);
+pub(super) struct ServedUrls(Mutex<Vec<ServedUrl>>);
 
 /// It has no `Debug`, since the URL holds the secret.
 struct ServedUrl {
@@ -78,7 +78,8 @@ impl Database {
     pub async fn serve(&self) -> Result<String> {
         let pool = &self.pool;
         let node = pool.host_node()?;
-        let mut urls = node.served.0.lock().await;
+        let shared = node.embedded_state();
+        let mut urls = shared.served.0.lock().await;
         urls.retain(|served| !served.listener.is_stopped());
         let own = urls.iter().position(|served| served.belongs_to(pool));
         if let Some(at) = own.or_else(|| urls.iter().position(|served| served.is_free_for(pool))) {

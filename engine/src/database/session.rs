@@ -14,8 +14,8 @@ use std::sync::Arc;
 /// A session: its calls share settings, prepared statements and the transaction block, and take turns. Dropping it rolls
 /// back what is open.
 ///
-/// Dropping the future of a call that waits, as a timeout does, cancels its statement at once. The session stays usable;
-/// a transaction block is failed until `ROLLBACK` or `ROLLBACK TO`. A commit that has begun still ends.
+/// Dropping the future of a call that waits, as a timeout does, cancels its statement at once. The session stays
+/// usable; a transaction block is failed until `ROLLBACK` or `ROLLBACK TO`. A commit that has begun still ends.
 pub struct Session {
     connection: Arc<Connection>,
 }

@@ -22,7 +22,8 @@ use crate::error::{Error, Result};
 use crate::session::TransactionStatus;
 
 /// A transaction. Its calls take turns; it ends with [`Transaction::commit`] or [`Transaction::rollback`], and dropping it
-/// rolls back. Dropping the future of a call that waits cancels its statement, which fails the transaction as an error does.
+/// rolls back. Dropping the future of a call that waits cancels its statement, which fails the transaction as an error
+/// does.
 pub struct Transaction {
     call: ConnectionCall,
     attempt: u32,

@@ -85,7 +85,6 @@ pub use start::machine::Process;
 pub use start::simulated::Simulated;
 pub(crate) use start::threads::OwnRuntime;
 
-use crate::database::{HandleRegistry, ServedUrls};
 use crate::error::{Error, Result};
 use crate::session::Gateway;
 use membership::Membership;
@@ -95,6 +94,7 @@ use quorate_net::runtime::Runtime;
 use quorate_storage::{NodeId, StoreHandle};
 use quorate_txn::router::Router;
 use start::running::NodeGuard;
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -119,8 +119,8 @@ use tokio_util::sync::CancellationToken;
 pub struct Node {
     inner: Arc<NodeInner>,
     gateway: Arc<Gateway>,
-    /// Outside of `inner`, which the listeners themselves keep alive.
-    pub(crate) served: Arc<ServedUrls>,
+    /// The embedded API's state, whose type the node does not know. It is outside of `inner`, which its listeners keep.
+    pub(crate) embedded: Arc<std::sync::OnceLock<Arc<dyn Any + Send + Sync>>>,
 }
 
 /// The state that the tasks of a node share.
@@ -168,8 +168,6 @@ pub(crate) struct NodeInner {
     stored: Mutex<health::metrics::StoredMetrics>,
     /// Held while the planner's orders are carried out.
     ordered: Arc<tokio::sync::Mutex<()>>,
-    /// The handles of the embedded API, which close with the node.
-    handles: Arc<HandleRegistry>,
     budget: MemoryBudget,
     /// Set at the end of the start; the gateway holds this node.
     gateway: std::sync::OnceLock<std::sync::Weak<Gateway>>,
@@ -284,10 +282,6 @@ impl Node {
     #[must_use]
     pub fn gateway(&self) -> Arc<Gateway> {
         self.gateway.clone()
-    }
-
-    pub(crate) fn handles(&self) -> &Arc<HandleRegistry> {
-        &self.inner.handles
     }
 
     /// Keeps the runtime in which the node was started, until the node has ended and its last handle is dropped.
@@ -475,14 +469,8 @@ impl Node {
         self.inner.record_store_failure().unwrap_or(false)
     }
 
-    /// Closes the handles of [`Node::db`], hands leaderships over, makes the engine durable, and ends every task and thread
-    /// of the node. Its directory can then be opened again.
-    ///
-    /// # Errors
-    /// The failure that had stopped the store earlier, if any.
-    #[crate::boxed]
-    pub async fn shutdown(&self) -> Result<()> {
-        self.inner.handles.close_all(&self.gateway).await;
+    /// The part of [`Node::shutdown`] that follows the closing of the handles.
+    pub(crate) async fn hand_over_and_stop(&self) -> Result<()> {
         self.inner.prepare_for_shutdown().await;
         self.inner.transfer_all_leaderships().await;
         self.inner.wait_for_drain_reply().await;

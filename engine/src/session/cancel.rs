@@ -205,7 +205,8 @@ impl Session {
         expelled.then(session_terminated_error).or_else(|| self.state.keeper.is_lost().then(lock_lost_error))
     }
 
-    /// Leaves the session as a cancelled statement does, after one whose caller has gone. Returns that statement's error.
+    /// Leaves the session as a cancelled statement does, after one whose caller has gone. Returns that statement's
+    /// error.
     #[crate::boxed]
     pub(crate) async fn fail_as_cancelled(&mut self) -> Error {
         let error = query_canceled_error("user request");

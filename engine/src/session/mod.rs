@@ -42,8 +42,9 @@
 //!   [`Session::sync`] at Sync. A portal is an [`Execution`] that the server keeps; fetching with a limit suspends it.
 //!
 //! Calls that reach most of the engine return boxed futures, here and in [`crate::node`]: the code of an async function
-//! is compiled into every crate that awaits it, while that of a boxed one stays here. In place of `execute`, the listener calls
-//! `start_statement` and the embedded API `start_without_future`, which need that future only if the statement must wait.
+//! is compiled into every crate that awaits it, while that of a boxed one stays here. In place of `execute`, the
+//! listener calls `start_statement` and the embedded API `start_without_future`, which need that future only if the
+//! statement must wait.
 //!
 //! Invariant: a statement outside a block that fails leaves nothing behind.
 //! Invariant: nothing is run again after a row of it has left the session.

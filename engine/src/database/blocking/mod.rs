@@ -10,8 +10,8 @@
 //! # }
 //! ```
 //! Each database has a tokio runtime of its own (`driver.rs`), which ends with its last handle. Asynchronous code should use
-//! [`crate::Database`], or make these calls in `spawn_blocking`: on the thread of a single-threaded runtime they fail with
-//! [`crate::ErrorKind::Config`], and in a `LocalSet` of another runtime tokio panics.
+//! [`crate::Database`], or make these calls in `spawn_blocking`: on the thread of a single-threaded runtime they fail
+//! with [`crate::ErrorKind::Config`], and in a `LocalSet` of another runtime tokio panics.
 
 mod backup;
 mod bulk;

@@ -3,11 +3,11 @@
 //! ```text
 //!   lock ─► plain steps ─► a step that waits ─► unlock
 //!                             │ the call is dropped
-//!                             └─► cancel ─► a task runs the step to its end ─► fails the block ─► unlock
+//!                             └─► cancel ─► a task ends the step ─► fails the block ─► unlock
 //! ```
-//! The future of a step that waits owns the lock and its arguments, so it can outlive its caller. The statement then ends
-//! as after any cancel request, and a commit that has begun is not torn. The block is failed even if the statement has
-//! succeeded, since the caller cannot know that.
+//! The future of a step that waits owns the lock and its arguments, so it can outlive its caller. The statement then
+//! ends as after any cancel request, and a commit that has begun is not torn. The block is failed even if the statement
+//! has succeeded, since the caller cannot know that.
 //!
 //! Invariant: the cancel request is withdrawn before the lock is free, so it never hits the next statement.
 

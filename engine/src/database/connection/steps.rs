@@ -1,7 +1,7 @@
 //! Prepares, starts and fetches statements in a call's turn on a connection.
 //!
-//! The methods of [`ConnectionGuard`] may be dropped: each wait is a step that owns what it needs (`guard.rs`). Those of
-//! [`ConnectionState`] are the work inside of the steps.
+//! The methods of [`ConnectionGuard`] may be dropped: each wait is a step that owns what it needs (`guard.rs`). Those
+//! of [`ConnectionState`] are the work inside of the steps.
 
 use super::guard::{ConnectionGuard, StepFuture};
 use super::statement_cache::{CachedStatement, type_hint};

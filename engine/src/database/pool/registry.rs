@@ -3,8 +3,8 @@
 //! ```text
 //!   node ─► Database ─► as_role, in_database, temporary_copy ─► ...      each has a child of the token before it
 //! ```
-//! Closing a handle cancels its token. The registry then ends everything whose token is cancelled, so it does not matter
-//! whether the handles in between still exist.
+//! Closing a handle cancels its token. The registry then ends everything whose token is cancelled, so it does not
+//! matter whether the handles in between still exist.
 
 use super::ConnectionPool;
 use crate::database::connection::Connection;
@@ -21,7 +21,7 @@ const STATEMENT_END_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The handles of the embedded API on one node.
 #[derive(Default)]
-pub(crate) struct HandleRegistry {
+pub(in crate::database) struct HandleRegistry {
     /// Cancelled when the node shuts down.
     pub(super) closed: CancellationToken,
     pub(super) pools: WeakList<ConnectionPool>,
@@ -31,7 +31,7 @@ pub(crate) struct HandleRegistry {
 
 impl HandleRegistry {
     /// Closes all handles.
-    pub(crate) async fn close_all(&self, gateway: &Arc<Gateway>) {
+    pub(in crate::database) async fn close_all(&self, gateway: &Arc<Gateway>) {
         self.closed.cancel();
         self.end_closed(gateway).await;
     }

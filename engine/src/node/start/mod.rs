@@ -528,7 +528,6 @@ async fn connect(
         #[cfg(feature = "http")]
         catch_up: Default::default(),
         ordered: Arc::default(),
-        handles: Arc::default(),
         budget: profile.budget,
         gateway: OnceLock::new(),
         draining: dispatch.draining.clone(),
@@ -564,7 +563,7 @@ async fn connect(
     tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
     tasks.spawn_long_running(crate::job::run_jobs(Arc::downgrade(&gateway)));
     dispatch.attach_node(Arc::downgrade(&inner), gateway.backends.clone());
-    Ok(Node { inner, gateway, served: Arc::default() })
+    Ok(Node { inner, gateway, embedded: Arc::default() })
 }
 
 /// The ranges of a new cluster, all on its first node.
