@@ -196,6 +196,16 @@ impl Connection {
     }
 }
 
+impl Drop for Connection {
+    /// A transaction needs a runtime to release its locks, and the thread of a blocking caller has none.
+    fn drop(&mut self) {
+        if tokio::runtime::Handle::try_current().is_err() {
+            let inner = std::mem::take(&mut self.inner);
+            self.runtime.try_spawn(async move { drop(inner) });
+        }
+    }
+}
+
 impl ConnectionState {
     pub(super) fn inbox(&self) -> Arc<quorate_exec::notify::NotificationInbox> {
         self.session.inbox().clone()

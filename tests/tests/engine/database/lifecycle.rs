@@ -115,6 +115,9 @@ async fn a_dropped_database_lives_as_long_as_its_sessions() {
     let place = tempfile::tempdir().unwrap();
     let session = with_table(Database::open(place.path()).await.unwrap()).await.session().await.unwrap();
     session.execute("INSERT INTO t VALUES (2)", ()).await.unwrap();
+    // The statistics of a new table are gathered for longer than an open waits.
+    session.batch("CREATE TABLE large AS SELECT generate_series(1, 2000) AS a").await.unwrap();
+    tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     drop(session);
     let again = Database::open(place.path()).await.unwrap();
     assert_eq!(again.query_all::<i32>("SELECT a FROM t ORDER BY a", ()).await.unwrap(), [1, 2]);
