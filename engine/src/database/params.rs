@@ -4,6 +4,7 @@ use super::into_value::IntoValue;
 use super::named::ParamNames;
 use crate::error::{Error, ErrorKind, Result};
 use crate::sql::types::{Array, CastKind, Type, TypeContext, Value, can_cast, cast, datetime};
+use quorate_types::io::reject_nul_in_value;
 use std::borrow::{Borrow, Cow};
 use std::fmt::{self, Display};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use std::sync::Arc;
 /// A connection keeps room for so many parameters between calls.
 const MAX_RETAINED_PARAM_CAPACITY: usize = 64;
 
-/// Begins the text of a JSON value that could not be written, before the reason. No valid JSON begins so.
+/// Begins the text of a JSON value that could not be written, before the reason. Any text with it is refused.
 const UNWRITABLE_JSON_MARK: char = '\0';
 
 /// The parameters of a statement. By position: `()`, tuples of up to 16, arrays, slices, vectors and
@@ -228,6 +229,7 @@ pub(super) fn coerce_value<C: Borrow<TypeContext>>(
     declared: Option<&quorate_types::Type>,
     context: impl FnOnce() -> C,
 ) -> Result<()> {
+    reject_nul_in_value(value).map_err(|error| unwritable_json_error(name, value).unwrap_or(error))?;
     // A vector is text outside the engine, but the session also makes one of an array.
     let is_vector = || declared.is_some_and(|ty| ty.vector_precision().is_some());
     if !(has_exact_type(value, ty) || matches!(value, Value::Array(_)) && is_vector()) {
@@ -243,6 +245,19 @@ pub(super) fn coerce_value<C: Borrow<TypeContext>>(
 #[cfg(feature = "serde_json")]
 pub(super) fn unwritable_json(reason: &serde_json::Error) -> Value {
     Value::Json(format!("{UNWRITABLE_JSON_MARK}{reason}").into())
+}
+
+/// The error for a value that is, or contains, the stand-in for unwritable JSON.
+#[cold]
+fn unwritable_json_error(name: &dyn Display, value: &Value) -> Option<Error> {
+    match value {
+        Value::Json(text) => {
+            let reason = text.strip_prefix(UNWRITABLE_JSON_MARK)?;
+            Some(Error::of_kind(ErrorKind::Params, format!("{name} cannot be written as JSON: {reason}")))
+        }
+        Value::Array(array) => array.values().iter().find_map(|value| unwritable_json_error(name, value)),
+        _ => None,
+    }
 }
 
 /// Whether the value already has exactly this type, so that no conversion needs to be looked up.
@@ -278,9 +293,6 @@ fn coerce_param(name: &dyn Display, value: Value, ty: &Type, context: &TypeConte
         return Ok(wide);
     }
     match (value, ty) {
-        (Value::Json(ref text), _) if let Some(reason) = text.strip_prefix(UNWRITABLE_JSON_MARK) => {
-            Err(Error::of_kind(ErrorKind::Params, format!("{name} cannot be written as JSON: {reason}")))
-        }
         (Value::Record(values), Type::Row(row)) if values.len() == row.fields.len() => {
             let fit = |(value, (_, ty)): (&Value, &(String, Type))| match (value, ty) {
                 // The field may be a vector.

@@ -8,6 +8,7 @@ mod dropped_calls;
 mod fixtures;
 mod lifecycle;
 mod migrations;
+mod nul;
 mod outcome;
 mod reuse;
 mod serve;

@@ -70,7 +70,6 @@ async fn a_refused_row_is_named_and_nothing_is_kept() {
         (positional![0, "veto", 1], "no", ""),
         (positional![0, "a"], "the row has 2 values, but 3 columns are inserted", ""),
         (positional![0, "too long", 1], "too long", ", column name"),
-        (positional![0, "a\0", 1], "0x00", ", column name"),
         (positional![i64::MAX, "a", 1], "out of range", ", column id"),
         (positional![0, "a", [1]], "the value is of type integer[], but integer is wanted", ", column size"),
     ] {
@@ -80,8 +79,10 @@ async fn a_refused_row_is_named_and_nothing_is_kept() {
         assert!(error.context().is_some_and(|it| it.ends_with(&format!("COPY item, row 1003{place}"))), "{error:?}");
         assert_eq!(count(&db).await, 0);
     }
-    db.batch("CREATE TABLE part (id int PRIMARY KEY, parent int REFERENCES part)").await.unwrap();
-    let orphan = db.insert_all("part", &[], [(1, 1), (2, 9)]).await.unwrap_err();
+    db.batch("CREATE TABLE part (id int PRIMARY KEY, parent int REFERENCES part, note text)").await.unwrap();
+    let nul = db.insert_all("part", &["id", "note"], [(1, "a\0")]).await.unwrap_err();
+    assert_eq!((nul.sqlstate(), nul.column()), (Some(SqlState::CHARACTER_NOT_IN_REPERTOIRE), Some("note")));
+    let orphan = db.insert_all("part", &["id", "parent"], [(1, 1), (2, 9)]).await.unwrap_err();
     assert_eq!((orphan.sqlstate(), orphan.context()), (Some(SqlState::FOREIGN_KEY_VIOLATION), None));
     for (row, message) in [
         (params! { size: 1, id: 1 }, "the row has a value for \"size\", which is not among the inserted columns"),
