@@ -1,6 +1,7 @@
 //! The builder that opens a database.
 
 use super::call::ConnectionCall;
+use super::function::{FunctionList, ScalarFunction};
 use super::handle::Database;
 use super::pool::default_params;
 use crate::error::{Error, Result, SqlState};
@@ -21,6 +22,7 @@ pub struct Builder {
     query_memory: Option<u64>,
     query_disk: Option<u64>,
     holds_version: bool,
+    functions: FunctionList,
     has_own_threads: bool,
     params: StartupParams,
 }
@@ -36,6 +38,7 @@ impl Default for Builder {
             query_memory: None,
             query_disk: None,
             holds_version: false,
+            functions: FunctionList::default(),
             has_own_threads: false,
             params: default_params(),
         }
@@ -126,6 +129,30 @@ impl Builder {
         Builder { has_own_threads: true, ..self }
     }
 
+    /// Registers a scalar function that the statements of every role can call. The signature has built-in types, as in
+    /// `"repeat_word(text, int) -> text"`; a wrong one fails the opening.
+    ///
+    /// A NULL argument makes the result NULL without a call, unless its Rust type is an `Option`. An error or a panic fails
+    /// the statement. The function runs on the statement's task, so it must not block, and it is called again if the
+    /// statement is retried. Views, defaults, routines and other stored objects cannot call it.
+    ///
+    /// ```
+    /// # #[tokio::main]
+    /// # async fn main() -> quorate::Result<()> {
+    /// let db = quorate::Database::builder()
+    ///     .function("slug(text) -> text", |title: String| Ok(title.to_lowercase().replace(' ', "-")))
+    ///     .open()
+    ///     .await?;
+    /// assert_eq!(db.query_one::<String>("SELECT slug($1)", ("Hello World",)).await?, "hello-world");
+    /// # db.close().await
+    /// # }
+    /// ```
+    #[must_use]
+    pub fn function<Args>(mut self, signature: &str, function: impl ScalarFunction<Args>) -> Builder {
+        self.functions.add(signature, function);
+        self
+    }
+
     /// Opens the database for a program without `async`.
     ///
     /// # Errors
@@ -162,7 +189,9 @@ impl Builder {
         options.cluster.retention = self.retention;
         let budget = self.max_memory.map_or_else(|| MemoryBudget::from_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
+        let functions = self.functions.resolve()?;
         let node = Node::start_real(options, budget, self.holds_version).await?;
+        node.gateway().catalog.native_registry().set(functions);
         if let Some(bytes) = self.query_disk {
             node.limit_query_disk(bytes);
         }

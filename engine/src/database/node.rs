@@ -1,5 +1,6 @@
 //! A member of a cluster in the caller's process, and its database handle.
 
+use super::function::{FunctionList, ScalarFunction};
 use super::handle::Database;
 use super::pool::{HandleRegistry, default_params};
 use super::serve::ServedUrls;
@@ -27,6 +28,7 @@ pub struct NodeBuilder {
     query_memory: Option<u64>,
     txn_memory: Option<u64>,
     holds_version: bool,
+    functions: FunctionList,
 }
 
 /// The state that all handles on one node share.
@@ -107,7 +109,18 @@ impl NodeBuilder {
     fn new(options: NodeOptions) -> NodeBuilder {
         let (token, max_memory, cache_bytes, query_memory, txn_memory, holds_version) = Default::default();
         let network = Network::loopback();
-        NodeBuilder { options, network, token, max_memory, cache_bytes, query_memory, txn_memory, holds_version }
+        let functions = FunctionList::default();
+        NodeBuilder {
+            options,
+            network,
+            token,
+            max_memory,
+            cache_bytes,
+            query_memory,
+            txn_memory,
+            holds_version,
+            functions,
+        }
     }
 
     /// Joins the cluster that made this token. A node that has joined before needs none.
@@ -181,6 +194,14 @@ impl NodeBuilder {
         NodeBuilder { holds_version: true, ..self }
     }
 
+    /// Registers a scalar function for the statements that are sent to this node; see
+    /// [`Builder::function`](crate::Builder::function).
+    #[must_use]
+    pub fn function<Args>(mut self, signature: &str, function: impl ScalarFunction<Args>) -> NodeBuilder {
+        self.functions.add(signature, function);
+        self
+    }
+
     /// Starts the node.
     ///
     /// # Errors
@@ -196,6 +217,9 @@ impl NodeBuilder {
         }
         let budget = self.max_memory.map_or_else(|| MemoryBudget::from_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
-        Node::start_real(options, budget, self.holds_version).await
+        let functions = self.functions.resolve()?;
+        let node = Node::start_real(options, budget, self.holds_version).await?;
+        node.gateway().catalog.native_registry().set(functions);
+        Ok(node)
     }
 }

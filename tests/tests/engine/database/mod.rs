@@ -6,6 +6,7 @@ mod changes;
 mod conversions;
 mod dropped_calls;
 mod fixtures;
+mod functions;
 mod lifecycle;
 mod migrations;
 mod nul;
