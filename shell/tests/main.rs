@@ -32,3 +32,4 @@ mod server;
 mod sql;
 mod support;
 mod tutorial;
+mod visits;

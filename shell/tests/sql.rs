@@ -1,8 +1,6 @@
 //! `quorate sql` as scripts see it: results on standard output, errors on standard error, exit codes.
 
-use crate::support::{pipe, quorate, run};
-use std::io::{BufRead, BufReader, Write};
-use std::process::Stdio;
+use crate::support::{pipe, run};
 
 #[test]
 fn an_argument_is_run_and_its_rows_are_a_table() {
@@ -132,25 +130,6 @@ fn read_only_and_timeouts_are_kept() {
     // A statement that computes and waits for nothing is ended as well.
     let busy = run(["sql", "--timeout", "100ms", "-e", "select count(*) from generate_series(1, 1000000000)"]);
     assert_eq!(busy.code, 5, "{}", busy.err);
-}
-
-#[test]
-fn a_directory_in_use_is_refused() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = directory.path().join("bank");
-    let mut command = quorate();
-    command.arg("sql").arg(&path).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut owner = command.spawn().unwrap();
-    let mut stdin = owner.stdin.take().unwrap();
-    writeln!(stdin, "\\echo ready").unwrap();
-    let mut line = String::new();
-    BufReader::new(owner.stdout.take().unwrap()).read_line(&mut line).unwrap();
-    assert_eq!(line, "ready\n");
-    let second = run(["sql", path.to_str().unwrap(), "-e", "select 1"]);
-    assert_eq!(second.code, 11);
-    assert!(second.err.contains(&format!("in use by process {}", owner.id())), "{}", second.err);
-    drop(stdin);
-    assert!(owner.wait().unwrap().success());
 }
 
 #[test]

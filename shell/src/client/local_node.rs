@@ -6,14 +6,20 @@
 //! ```
 //! The file may outlive a node that was killed, and another may listen there by now: a client trusts it only if the
 //! process that it names still has the directory open, and answers.
+//!
+//! A program that serves, and a shell, keep a file with a secret there instead (`engine/src/node/private.rs`). It also
+//! names the directory's inode, because one process may hold both a directory and a copy of it.
 
 use std::fs;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 const ADDRESS_FILE_NAME: &str = "quorate.addr";
+/// A program's file for those who can read the data files without owning them.
+const READERS_FILE_NAME: &str = "quorate.addr.readers";
 /// The file of a data directory that is locked while it is open, and names the process.
 const LOCK_FILE_NAME: &str = "LOCK";
 /// Time limit for connecting to the node: enough for loopback, too short for a user to notice.
@@ -57,12 +63,29 @@ pub struct LocalNode {
     pub sql: SocketAddr,
     /// Its process.
     pub pid: Option<u32>,
+    /// The login for visitors, if the process is a program or a shell.
+    pub login: Option<VisitorLogin>,
+}
+
+/// A role, and the secret that admits it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct VisitorLogin {
+    /// `root` for the owner of the directory.
+    pub user: String,
+    pub(super) secret: String,
+}
+
+impl std::fmt::Debug for VisitorLogin {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("VisitorLogin").field("user", &self.user).finish_non_exhaustive()
+    }
 }
 
 impl LocalNode {
     /// The node that has `directory` open and accepts connections; none if there is no such node.
     pub fn find(directory: &Path) -> Option<LocalNode> {
-        let place = LocalNode::parse(&fs::read_to_string(directory.join(ADDRESS_FILE_NAME)).ok()?)?;
+        let read = |name| fs::read_to_string(directory.join(name)).ok();
+        let place = LocalNode::parse(&read(ADDRESS_FILE_NAME).or_else(|| read(READERS_FILE_NAME))?, directory)?;
         if place.pid.is_none() || lock_holder_pid(directory) != place.pid {
             return None;
         }
@@ -74,9 +97,22 @@ impl LocalNode {
         lock_holder_pid(directory).is_some()
     }
 
-    fn parse(text: &str) -> Option<LocalNode> {
+    fn parse(text: &str, directory: &Path) -> Option<LocalNode> {
         let field = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-        Some(LocalNode { sql: field("sql")?.parse().ok()?, pid: field("pid").and_then(|pid| pid.parse().ok()) })
+        let pid = field("pid").and_then(|pid| pid.parse().ok());
+        if let Some(sql) = field("sql") {
+            return Some(LocalNode { sql: sql.parse().ok()?, pid, login: None });
+        }
+        let found = fs::metadata(directory).ok()?;
+        if field("directory")? != format!("{}:{}", found.dev(), found.ino()) {
+            return None;
+        }
+        // The fields become part of a URL, in which other characters could name another host.
+        let word =
+            |name| field(name).filter(|text| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_'));
+        let login = VisitorLogin { user: word("user")?.to_owned(), secret: word("secret")?.to_owned() };
+        let sql = field("visit")?.parse().ok().filter(|sql: &SocketAddr| sql.ip().is_loopback())?;
+        Some(LocalNode { sql, pid, login: Some(login) })
     }
 
     /// The URL of the node's database `postgres`.
@@ -111,7 +147,7 @@ mod tests {
         lock.lock().unwrap();
         fs::write(directory.path().join(LOCK_FILE_NAME), std::process::id().to_string()).unwrap();
         let place = LocalNode::find(directory.path()).unwrap();
-        assert_eq!(place, LocalNode { sql: address, pid: Some(std::process::id()) });
+        assert_eq!(place, LocalNode { sql: address, pid: Some(std::process::id()), login: None });
         assert_eq!(place.url(), format!("postgres://root@{address}/postgres"));
         drop(listener);
         assert_eq!(LocalNode::find(directory.path()), None);

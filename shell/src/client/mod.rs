@@ -7,7 +7,7 @@
 //! ```
 //! Both hand over values as text, the way the server writes them, together with the type of each column. Statements
 //! come one at a time; results go to a [`ResultReceiver`] while they arrive, so that nothing has to be held. `revocable` ends
-//! a session in this process when its node goes.
+//! a session in this process when its node goes, and `visit` finds the program that holds a directory.
 //!
 //! Invariant: after an error of a statement the connection can be used, unless [`Connection::is_closed`].
 //! Invariant: `rows` of one result never follow `complete` of it.
@@ -19,6 +19,7 @@ mod error;
 mod local_node;
 mod remote;
 mod revocable;
+mod visit;
 mod wire;
 
 pub(crate) use address::TargetControl;
@@ -31,6 +32,7 @@ pub use local_node::{LocalNode, NodeAddressFile};
 pub use remote::RemoteConnector;
 pub(crate) use remote::prompt_for_password;
 pub(crate) use revocable::RevocableSessions;
+pub use visit::VisitConnector;
 pub use wire::WireConnection;
 
 use async_trait::async_trait;

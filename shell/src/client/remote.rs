@@ -73,6 +73,19 @@ impl RemoteConnector {
         Ok(quorate_bench::target::DialedConnection { stream: Box::new(stream), user, database, password })
     }
 
+    pub(super) async fn connect_wire(&self, database: Option<&str>) -> Result<WireConnection, SqlError> {
+        let (config, runtime) = (self.config(database), Runtime::real());
+        let client = match config.connect(&TcpDialer, &runtime).await {
+            Err(error) if self.asks && error.kind == ErrorKind::NoPassword => {
+                let typed = prompt_for_password(format!("Password for user {}: ", config.user())).await?;
+                *self.typed.lock().unwrap_or_else(PoisonError::into_inner) = Some(typed);
+                self.config(database).connect(&TcpDialer, &runtime).await
+            }
+            started => started,
+        };
+        Ok(WireConnection::new(client.map_err(connect_error)?, config.user(), config.database()))
+    }
+
     fn config(&self, database: Option<&str>) -> Config {
         let config = self.config.clone().with_database(database.unwrap_or(self.config.database()));
         match self.typed.lock().unwrap_or_else(PoisonError::into_inner).clone() {
@@ -102,16 +115,7 @@ fn connect_error(error: quorate_pgclient::Error) -> SqlError {
 #[async_trait]
 impl Connector for RemoteConnector {
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
-        let (config, runtime) = (self.config(database), Runtime::real());
-        let client = match config.connect(&TcpDialer, &runtime).await {
-            Err(error) if self.asks && error.kind == ErrorKind::NoPassword => {
-                let typed = prompt_for_password(format!("Password for user {}: ", config.user())).await?;
-                *self.typed.lock().unwrap_or_else(PoisonError::into_inner) = Some(typed);
-                self.config(database).connect(&TcpDialer, &runtime).await
-            }
-            started => started,
-        };
-        Ok(Box::new(WireConnection::new(client.map_err(connect_error)?, config.user(), config.database())))
+        Ok(Box::new(self.connect_wire(database).await?))
     }
 
     fn describe(&self) -> String {

@@ -49,6 +49,8 @@ pub struct WireConnection {
     client: Client,
     status: PromptStatus,
     closed: bool,
+    /// The directory whose holder is the server, if the session visits one.
+    pub(super) visit: Option<super::VisitConnector>,
     user: String,
     database: String,
     /// The statement under way, for positions of errors.
@@ -65,6 +67,7 @@ impl WireConnection {
             client,
             status: PromptStatus::Idle,
             closed: false,
+            visit: None,
             user: user.to_owned(),
             database: database.to_owned(),
             sql: String::new(),
@@ -79,6 +82,10 @@ impl WireConnection {
         let done = self.try_flush_and_read_replies(out).await;
         let Err(error) = done else { return done };
         self.closed |= error.kind == super::ErrorKind::Connection;
+        let error = match &self.visit {
+            Some(visit) if self.closed => visit.explain_loss(error),
+            _ => error,
+        };
         // Without a token, no COMMIT has begun. An error that the server sent for the COMMIT already tells the outcome.
         Err(match self.token.take().filter(|_| self.closed) {
             Some(token) => error.with_hint(format!("Find out how it ended: SELECT quorate.txn_status('{token}')")),

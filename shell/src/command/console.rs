@@ -29,7 +29,7 @@ pub struct ConsoleArgs {
 
 pub fn run(context: &CommandContext, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), Failure> {
     let shown = dir.display();
-    if LocalNode::find(dir).is_none() {
+    if LocalNode::find(dir).is_none_or(|place| place.login.is_some()) {
         return Err(Failure::new(ExitStatus::NoConnection, format!("no node is running in {shown}"))
             .with_hint(format!("Start it with: quorate start {shown}")));
     }

@@ -34,7 +34,7 @@ const REPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// One node without a network.
 pub struct SingleNode {
-    node: Node,
+    pub(super) node: Node,
     description: String,
 }
 

@@ -2,10 +2,11 @@
 
 use super::local::SingleNode;
 use super::non_empty_env_var;
-use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector, TargetAddress};
+use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector, TargetAddress, VisitConnector};
 use crate::exit::{ExitStatus, Failure};
 use crate::repl::detect_binary_file;
-use quorate::node::MemoryBudget;
+use quorate::SqlState;
+use quorate::node::{MemoryBudget, PrivateListener};
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,10 +33,22 @@ fn with_typed_path(failure: Failure, directory: Option<&Path>) -> Failure {
     Failure { message: shorten(failure.message), hint: failure.hint.map(shorten), ..failure }
 }
 
+fn open_failure(error: &quorate::Error) -> Failure {
+    let failure = Failure::from_start_error(error);
+    if !error.is(SqlState::OBJECT_IN_USE) {
+        return failure;
+    }
+    failure.with_hint(
+        "Stop that process. If it is your program, let it call db.serve(): this command can then look into it.",
+    )
+}
+
 /// A target that is open.
 pub(super) struct OpenedTarget {
     pub(super) connector: Arc<dyn Connector>,
     alone: Option<Arc<SingleNode>>,
+    /// Keeps other shells able to look into the directory.
+    visitors: Option<Arc<PrivateListener>>,
     pub(super) greeting: String,
     /// Whether its node is another process.
     pub(super) is_remote: bool,
@@ -53,7 +66,7 @@ impl OpenedTarget {
             TargetAddress::Url(url) => OpenedTarget::connect_remote(url, &non_empty_env_var),
             TargetAddress::Directory(path) if path.is_file() => Err(not_a_directory_error(path)),
             TargetAddress::Directory(path) => match LocalNode::find(path) {
-                Some(place) => OpenedTarget::connect_to_local_node(&place),
+                Some(place) => OpenedTarget::connect_to_local_node(path, &place),
                 None => OpenedTarget::open_embedded(runtime, Some(path), None),
             },
         }
@@ -64,6 +77,7 @@ impl OpenedTarget {
         OpenedTarget {
             connector,
             alone: None,
+            visitors: None,
             greeting: String::new(),
             is_remote: false,
             directory: None,
@@ -85,15 +99,29 @@ impl OpenedTarget {
         };
         let alone = runtime
             .block_on(SingleNode::open_within(directory, budget))
-            .map_err(|error| with_typed_path(Failure::from_start_error(&error), directory))?;
+            .map_err(|error| with_typed_path(open_failure(&error), directory))?;
         let alone = Arc::new(alone);
         let connector = Arc::new(LocalConnector::new(alone.clone()));
         let directory = directory.map(|path| path.canonicalize().unwrap_or_else(|_| path.to_owned()));
-        Ok(OpenedTarget { connector, alone: Some(alone), greeting, is_remote: false, directory, is_new })
+        Ok(OpenedTarget {
+            connector,
+            alone: Some(alone),
+            visitors: None,
+            greeting,
+            is_remote: false,
+            directory,
+            is_new,
+        })
     }
 
     /// Reaches the node that runs in a directory.
-    pub(super) fn connect_to_local_node(place: &LocalNode) -> Result<OpenedTarget, Failure> {
+    pub(super) fn connect_to_local_node(directory: &Path, place: &LocalNode) -> Result<OpenedTarget, Failure> {
+        if let Some((login, pid)) = place.login.as_ref().zip(place.pid) {
+            let shown = directory.display();
+            let greeting =
+                format!("looking into the running program that holds {shown} (process {pid}), as {}", login.user);
+            return Ok(OpenedTarget::of_remote(Arc::new(VisitConnector::new(directory)?), greeting));
+        }
         OpenedTarget::connect_remote(&place.url(), &|name| {
             if CREDENTIAL_ENV_VARS.contains(&name) { non_empty_env_var(name) } else { None }
         })
@@ -104,14 +132,20 @@ impl OpenedTarget {
             .map_err(|why| Failure::new(ExitStatus::Usage, format!("the connection string cannot be used: {why}")))?;
         let connector = connector.with_password_prompt(io::stderr().is_terminal());
         let greeting = format!("connected to {}", connector.describe());
-        Ok(OpenedTarget {
-            connector: Arc::new(connector),
-            alone: None,
-            greeting,
-            is_remote: true,
-            directory: None,
-            is_new: false,
-        })
+        Ok(OpenedTarget::of_remote(Arc::new(connector), greeting))
+    }
+
+    fn of_remote(connector: Arc<dyn Connector>, greeting: String) -> OpenedTarget {
+        OpenedTarget { greeting, is_remote: true, ..OpenedTarget::of_local_cluster(connector) }
+    }
+
+    /// Lets other shells look into the directory, if this process holds one.
+    pub(super) fn admit_visitors(&mut self, runtime: &Runtime) {
+        if let Some(alone) = &self.alone
+            && self.directory.is_some()
+        {
+            self.visitors = runtime.block_on(alone.node.admit_visitors());
+        }
     }
 
     /// Closes the database, if this process has opened it.

@@ -257,7 +257,7 @@ impl OnlineSubcommand {
 fn open(runtime: &Runtime, text: &str) -> Result<OpenedTarget, Failure> {
     match TargetAddress::parse(Some(text)) {
         TargetAddress::Directory(path) => match LocalNode::find(&path) {
-            Some(place) => OpenedTarget::connect_to_local_node(&place),
+            Some(place) => OpenedTarget::connect_to_local_node(&path, &place),
             None => Err(Failure::new(ExitStatus::NoConnection, format!("no node is running in {}", path.display()))
                 .with_hint(format!("Start it with: quorate start {}", path.display()))),
         },

@@ -21,8 +21,9 @@ impl ShellTarget {
     pub(in crate::command) fn new(
         context: &CommandContext,
         runtime: Arc<Runtime>,
-        opened: OpenedTarget,
+        mut opened: OpenedTarget,
     ) -> ShellTarget {
+        opened.admit_visitors(&runtime);
         ShellTarget { context: context.clone(), runtime, present: Mutex::new(opened) }
     }
 
@@ -56,6 +57,7 @@ impl TargetControl for ShellTarget {
         let mut other = OpenedTarget::open(&self.runtime, address).map_err(to_shell_error)?;
         let started = start_session(other.connector.clone());
         if started.is_ok() {
+            other.admit_visitors(&self.runtime);
             std::mem::swap(&mut *present, &mut other);
         }
         let closed = other.close(&self.runtime).map_err(to_shell_error);
