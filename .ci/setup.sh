@@ -23,7 +23,7 @@ stage setup 2
 part build '' 'cargo build --release --locked --package quorate-cli'
 part debian '' 'apt-get update -qq
   .ci/install curl default-jdk-headless iproute2 iptables libpostgresql-jdbc-java libsqlite3-dev openssl procps ruby-activerecord ruby-pg strace valgrind
-  .ci/install bubblewrap dpkg-dev fish haproxy linux-perf man-db sysbench systemd zsh'
+  .ci/install bubblewrap dpkg-dev fish haproxy libpq-dev linux-perf man-db sysbench systemd zsh'
 part conda '' 'micromamba create --quiet --yes --prefix $CACHE/conda --override-channels --channel conda-forge \
   postgresql=18 pgvector=0.8.1 prometheus seaweedfs
   micromamba create --quiet --yes --prefix $CACHE/deploy --override-channels --channel conda-forge \

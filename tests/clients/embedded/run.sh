@@ -1,0 +1,13 @@
+#!/usr/bin/env bash
+# sqlx, Diesel and SeaORM on the URL of `Database::serve`: their examples and tests, with the newest versions of each.
+# The library is compiled from this source, without optimization. Needs Debian's libpq-dev.
+set -euo pipefail
+cd "$(dirname "$0")"
+top=$(cd ../../.. && pwd)
+export CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$top/target/embedded-clients} CARGO_INCREMENTAL=0
+
+cargo fmt --check
+cargo update --quiet
+nice cargo clippy --quiet --all-targets --no-deps -- -D warnings
+nice cargo test --quiet
+for example in examples/*.rs; do nice cargo run --quiet --example "$(basename "$example" .rs)"; done
