@@ -100,6 +100,8 @@ pub use retry::{AsyncFunc, AsyncFuncOnce, Isolation, RetryHook, TxOptions};
 pub use row::Fields;
 pub use row::{ColumnIndex, Row};
 pub use rows::Rows;
+#[doc(hidden)]
+pub use serve::PrivateListener;
 pub use session::Session;
 pub use statement::{Statement, ToStatement};
 pub use transaction::Transaction;

@@ -24,7 +24,7 @@
 //! | `membership/` | joining, the cluster version, rejoining after lost data, recovery from a lost quorum |
 //! | `placement/` | moves, splits and merges ranges |
 //! | `health/` | finds sick nodes and cut links; status, metrics and warnings for operators; the scrub and CHECK |
-//! | `private.rs` | listeners with secrets of their own: for a URL, and for visitors of the directory |
+//! | `services.rs` | tasks and files of the layers above, which end with the node |
 //! | `faults.rs` | cut links and a slow disk on purpose |
 //! | `upkeep/` | periodic work: ticks, the address book, old versions, certificates, disk space |
 //! | `settings.rs`, `passwords.rs`, `isolation.rs`, `audit.rs`, `oracle_lease.rs` | the settings of the cluster |
@@ -44,7 +44,7 @@ mod options;
 mod oracle_lease;
 mod passwords;
 mod placement;
-mod private;
+mod services;
 mod settings;
 mod snapshots;
 mod start;
@@ -72,10 +72,9 @@ pub use options::MemoryStorage;
 pub use options::{Network, NodeOptions, Storage};
 pub use placement::Locality;
 #[doc(hidden)]
-pub use private::PrivateListener;
-#[doc(hidden)]
 pub use quorate_exec::audit::AUDIT_TARGET;
 pub use quorate_net::token::JoinToken;
+pub(crate) use services::HeldDirectory;
 pub use settings::ClusterSettings;
 #[doc(hidden)]
 pub use snapshots::RAFT as RAFT_MESSAGE;
@@ -175,8 +174,6 @@ pub(crate) struct NodeInner {
     draining: CancellationToken,
     /// Whether another node has asked this one to drain, and waits for the answer.
     is_asked_to_drain: AtomicBool,
-    /// Held while the listener for visitors starts.
-    visitors: tokio::sync::Mutex<private::VisitorSlot>,
     running: NodeGuard,
 }
 

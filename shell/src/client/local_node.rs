@@ -7,8 +7,9 @@
 //! The file may outlive a node that was killed, and another may listen there by now: a client trusts it only if the
 //! process that it names still has the directory open, and answers.
 //!
-//! A program that serves, and a shell, keep a file with a secret there instead (`engine/src/node/private.rs`). It also
-//! names the directory's inode, because one process may hold both a directory and a copy of it.
+//! A program that serves, and a shell, keep a file with a secret there instead
+//! (`engine/src/database/serve/visitors.rs`). It also names the directory's inode, because one process may hold both a
+//! directory and a copy of it.
 
 use std::fs;
 use std::io;

@@ -6,7 +6,8 @@ use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConne
 use crate::exit::{ExitStatus, Failure};
 use crate::repl::detect_binary_file;
 use quorate::SqlState;
-use quorate::node::{MemoryBudget, PrivateListener};
+use quorate::database::PrivateListener;
+use quorate::node::MemoryBudget;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

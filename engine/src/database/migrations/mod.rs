@@ -51,12 +51,12 @@ struct Step {
 }
 
 impl Database {
-    /// Applies the steps of a list that this database lacks, and returns their names. A step is a name and any number of
-    /// SQL statements. Call it at each start; if several programs or nodes do so together, one applies the steps and the
-    /// others wait for it.
+    /// Applies the steps of a list that this database lacks, and returns their names. A step is a name and any number
+    /// of SQL statements. Call it at each start; if several programs or nodes do so together, one applies the steps and
+    /// the others wait for it.
     ///
-    /// All pending steps commit in one transaction, or none does. The table `public.quorate_migrations` records them with
-    /// checksums, so append new steps and leave the others as they are. A `SET` lasts until the end of its step.
+    /// All pending steps commit in one transaction, or none does. The table `public.quorate_migrations` records them
+    /// with checksums, so append new steps and leave the others as they are. A `SET` lasts until the end of its step.
     ///
     /// ```
     /// # #[tokio::main]
@@ -180,7 +180,8 @@ impl Step {
         Err(self.failure(error.at(control.start), Some(0)))
     }
 
-    /// The error with the step's name in its message. `start` is the byte of the step's text from which its position counts.
+    /// The error with the step's name in its message. `start` is the byte of the step's text from which its position
+    /// counts.
     fn failure(&self, error: Error, start: Option<usize>) -> Error {
         let before = start.zip(error.position()).and_then(|(start, position)| self.sql.get(..start + position));
         let line = before.map(|text| format!(" at line {}", text.split('\n').count())).unwrap_or_default();

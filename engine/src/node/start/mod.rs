@@ -532,7 +532,6 @@ async fn connect(
         gateway: OnceLock::new(),
         draining: dispatch.draining.clone(),
         is_asked_to_drain: false.into(),
-        visitors: Default::default(),
         running,
     });
     let mut stored = place.settings()?;

@@ -37,7 +37,8 @@ impl Session {
         result.map(|()| CommandTag::new("SET CONSTRAINTS"))
     }
 
-    /// Gives all constraints their declared modes again, for which SQL has no statement. Does nothing while checks are open.
+    /// Gives all constraints their declared modes again, for which SQL has no statement. Does nothing while checks are
+    /// open.
     pub(crate) fn reset_constraint_modes(&mut self) {
         if !self.deferred.has_checks() {
             self.deferred.clear();

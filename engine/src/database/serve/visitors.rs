@@ -1,6 +1,4 @@
-//! Private listeners: on loopback, with secrets of their own, and run by a task of the node so that they end with it.
-//!
-//! One of them admits visitors of the data directory, such as `quorate sql DIR`. They find it through these files:
+//! The listener for visitors of the data directory, such as `quorate sql DIR`, and the files by which they find it.
 //!
 //! ```text
 //!   DIR/quorate.addr           visit 127.0.0.1:40123    for the owner, who could open the directory as root anyway
@@ -12,11 +10,9 @@
 //! ```
 //! Invariant: the files are written and removed only while the node holds the lock of the directory.
 
-use super::Node;
-use super::start::storage::NodeMetadataStore;
-use crate::error::{Error, ErrorKind, Result};
-use crate::server::{Listener, SecretLogin};
-use quorate_storage::DataDir;
+use super::listener::PrivateListener;
+use crate::node::{HeldDirectory, Node};
+use crate::server::SecretLogin;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::net::SocketAddr;
@@ -32,14 +28,6 @@ const OWNER_MODE: u32 = 0o600;
 const GROUP_READ: u32 = 0o040;
 const OTHERS_READ: u32 = 0o004;
 
-/// Keeps a private listener running. The listener and its connections end when this is dropped, or with the node.
-#[derive(Debug)]
-pub struct PrivateListener {
-    pub(crate) address: SocketAddr,
-    stop: CancellationToken,
-    ended: CancellationToken,
-}
-
 /// The node's latest listener for visitors.
 #[derive(Default)]
 pub(super) struct VisitorSlot {
@@ -49,99 +37,41 @@ pub(super) struct VisitorSlot {
 }
 
 /// Removes the files for visitors when it is dropped, and keeps the directory locked until then.
-struct VisitorFiles(Arc<NodeMetadataStore>);
+struct VisitorFiles(HeldDirectory);
 
 impl Node {
-    /// Starts a listener for these logins, which runs and keeps `files` until `stop` is cancelled.
-    async fn start_private(
-        &self,
-        logins: Vec<SecretLogin>,
-        stop: CancellationToken,
-        files: Option<VisitorFiles>,
-    ) -> Result<PrivateListener> {
-        let closed_error = || Error::of_kind(ErrorKind::Closed, "the node has stopped");
-        if self.inner.running.place.lock().is_none() {
-            return Err(closed_error());
-        }
-
-        // A socket belongs to the tokio runtime that makes it, and the caller's may end before the node's.
-        let gateway = self.gateway();
-        let bound = self.inner.runtime.spawn(async move { Listener::bind_private(gateway, logins) });
-        let listener = bound.await.map_err(|_| closed_error())??;
-
-        let address = listener.local_addr();
-        let handle = PrivateListener { address, stop: stop.clone(), ended: CancellationToken::new() };
-        let ended = handle.ended.clone().drop_guard();
-        self.inner.running.tasks.spawn(async move {
-            stop.cancelled().await;
-            drop(files);
-            listener.abort().await;
-            drop(ended);
-        });
-        Ok(handle)
-    }
-
-    /// Starts a listener that admits only this login. It also ends when `closed` is cancelled.
-    pub(crate) async fn listen_privately(
-        &self,
-        login: SecretLogin,
-        closed: &CancellationToken,
-    ) -> Result<PrivateListener> {
-        self.start_private(vec![login], closed.child_token(), None).await
-    }
-
     /// Lets `quorate sql DIR` into the node's directory, as long as one of the results is kept. Returns `None` for a
     /// node in memory. A failure, as on a full disk, is only logged, since the program itself can go on.
     #[doc(hidden)]
     #[crate::boxed]
     pub async fn admit_visitors(&self) -> Option<Arc<PrivateListener>> {
-        let mut slot = self.inner.visitors.lock().await;
+        let state = self.embedded_state();
+        let mut slot = state.served.visitors.lock().await;
         if let Some(listener) = slot.listener.upgrade() {
             return Some(listener);
         }
         if let Some(ended) = &slot.ended {
             ended.cancelled().await;
         }
-        let place = self.inner.running.place.lock().clone()?;
-        let NodeMetadataStore::Directory(directory) = &*place else { return None };
+        let directory = self.hold_directory()?;
 
-        let runtime = &self.inner.runtime;
+        let runtime = &self.gateway().runtime;
         let owner = SecretLogin::new("root", runtime);
         let mut readers = SecretLogin::new("pg_read_all_data", runtime);
         readers.waives_login_attribute = true;
         let logins = [&owner, &readers].map(|login| format!("user {}\nsecret {}\n", login.role, login.secret));
-        let files = VisitorFiles(place.clone());
-        let started = self.start_private(vec![owner, readers], CancellationToken::new(), Some(files)).await;
+        let files = Box::new(VisitorFiles(directory.clone()));
+        let started = PrivateListener::start(self, vec![owner, readers], CancellationToken::new(), Some(files)).await;
         let listener = Arc::new(started.inspect_err(|error| log_no_visitors(error)).ok()?);
         *slot = VisitorSlot { listener: Arc::downgrade(&listener), ended: Some(listener.ended.clone()) };
-        write_visitor_files(directory, listener.address, &logins).inspect_err(|error| log_no_visitors(error)).ok()?;
+        write_visitor_files(&directory, listener.address, &logins).inspect_err(|error| log_no_visitors(error)).ok()?;
         Some(listener)
-    }
-}
-
-impl PrivateListener {
-    pub(crate) fn is_stopped(&self) -> bool {
-        self.stop.is_cancelled() || self.ended.is_cancelled()
-    }
-
-    /// Ends the listener and its connections, and waits for that.
-    pub(crate) async fn close(&self) {
-        self.stop.cancel();
-        self.ended.cancelled().await;
-    }
-}
-
-impl Drop for PrivateListener {
-    fn drop(&mut self) {
-        self.stop.cancel();
     }
 }
 
 impl Drop for VisitorFiles {
     fn drop(&mut self) {
-        if let NodeMetadataStore::Directory(directory) = &*self.0
-            && let Err(error) = remove_visitor_files(directory.path())
-        {
+        if let Err(error) = remove_visitor_files(&self.0.path) {
             tracing::warn!(%error, "the address file of the directory was not removed");
         }
     }
@@ -158,8 +88,12 @@ fn remove_visitor_files(directory: &Path) -> io::Result<()> {
     })
 }
 
-fn write_visitor_files(directory: &DataDir, address: SocketAddr, [owner, readers]: &[String; 2]) -> io::Result<()> {
-    let path = directory.path();
+fn write_visitor_files(
+    directory: &HeldDirectory,
+    address: SocketAddr,
+    [owner, readers]: &[String; 2],
+) -> io::Result<()> {
+    let path = &directory.path;
     let found = fs::metadata(path)?;
     let head = format!("visit {address}\npid {}\ndirectory {}:{}\n", std::process::id(), found.dev(), found.ino());
 
@@ -181,7 +115,7 @@ fn write_visitor_files(directory: &DataDir, address: SocketAddr, [owner, readers
 }
 
 /// Those of `GROUP_READ` and `OTHERS_READ` with which the directory's group, or any user, can read all data files.
-fn shared_read_bits(directory: &DataDir, top: &fs::Metadata) -> io::Result<u32> {
+fn shared_read_bits(directory: &HeldDirectory, top: &fs::Metadata) -> io::Result<u32> {
     let read_bits = |found: &fs::Metadata| {
         // A folder must be searchable too, and that bit lies two below the one for reading.
         let mode = if found.is_dir() { found.mode() & (found.mode() << 2) } else { found.mode() };
@@ -189,8 +123,8 @@ fn shared_read_bits(directory: &DataDir, top: &fs::Metadata) -> io::Result<u32> 
         if found.gid() == top.gid() || bits & OTHERS_READ != 0 { bits } else { 0 }
     };
     let mut bits = read_bits(top);
-    for folder in [directory.engine(), directory.log()] {
-        bits &= read_bits(&fs::metadata(&folder)?);
+    for folder in &directory.data_folders {
+        bits &= read_bits(&fs::metadata(folder)?);
         if bits == 0 {
             break;
         }
