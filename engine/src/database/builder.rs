@@ -8,6 +8,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::{MemoryBudget, Node, NodeOptions, OwnRuntime};
 use crate::session::StartupParams;
 use quorate_types::identifier::quote_ident;
+use quorate_types::io::reject_nul_chars;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -190,6 +191,10 @@ impl Builder {
         let budget = self.max_memory.map_or_else(|| MemoryBudget::from_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
         let functions = self.functions.resolve()?;
+        for (name, value) in &self.params.settings {
+            reject_nul_chars(name)?;
+            reject_nul_chars(value)?;
+        }
         let node = Node::start_real(options, budget, self.holds_version).await?;
         node.gateway().catalog.native_registry().set(functions);
         if let Some(bytes) = self.query_disk {

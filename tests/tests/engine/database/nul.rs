@@ -47,6 +47,10 @@ async fn every_way_in_refuses_it() {
         assert_eq!(db.execute(sql, ()).await.expect_err(sql).sqlstate(), REFUSED, "{sql:?}");
     }
 
+    // The settings of a builder.
+    let error = Database::builder().setting("app.user", "a\0b").open().await.unwrap_err();
+    assert_eq!(error.sqlstate(), REFUSED);
+
     // COPY in its three formats.
     let binary = b"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0\0\x01\0\0\0\x01\0\xff\xff";
     for (format, data) in [("text", &b"a\0\n"[..]), ("text", b"a\\000\n"), ("csv", b"a\0\n"), ("binary", binary)] {
