@@ -146,7 +146,8 @@ async fn apply_pending(tx: &Transaction, steps: &[Step]) -> Result<Vec<String>> 
         tx.batch(&step.sql[body]).await.map_err(|error| step.failure(error, Some(start)))?;
         tx.batch(END_STEP).await.map_err(|error| step.failure(error, None))?;
         tx.reset_constraint_modes().await?;
-        tx.execute(EXTEND_RECORD, (done + at + 1, step.name.as_str(), step.checksum.as_str())).await?;
+        let row = (done + at + 1, step.name.as_str(), step.checksum.as_str());
+        tx.execute(EXTEND_RECORD, row).await.map_err(|error| step.failure(error, None))?;
     }
     Ok(pending.iter().map(|step| step.name.clone()).collect())
 }

@@ -79,6 +79,7 @@ async fn a_failing_step_is_named_and_leaves_nothing() {
         ("DO $$ BEGIN COMMIT; END $$", "2D000", "invalid transaction termination"),
         ("CREATE INDEX CONCURRENTLY ON t (n)", "25001", "cannot run inside a transaction block"),
         ("COPY t FROM STDIN", "0A000", "COPY"),
+        ("DROP SCHEMA public CASCADE", "42P01", "quorate_migrations"),
         (orphan, "23503", "violates foreign key constraint"),
     ];
     for (sql, code, part) in failures {
