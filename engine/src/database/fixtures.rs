@@ -35,7 +35,8 @@ impl Database {
 
     /// Copies this SQL database under a new name, by `CREATE DATABASE ... TEMPLATE`, and returns a handle on the copy.
     /// The copy is removed when that handle or this one is closed, or in the background once nothing uses it. Roles
-    /// belong to the instance, so all copies share them.
+    /// belong to the instance, so all copies share them. As in PostgreSQL, the settings of `ALTER DATABASE` are not
+    /// copied; those of [`Builder::setting`](crate::Builder::setting) apply.
     ///
     /// Each `#[tokio::test]` has a runtime that ends with it, so a template that tests share needs
     /// [threads of its own](crate::Builder::own_threads):
@@ -67,6 +68,7 @@ impl Database {
     #[crate::boxed]
     pub async fn temporary_copy(&self) -> Result<Database> {
         let node = self.pool.host_node()?;
+        node.check_runtime()?;
         let name = format!("temporary_copy_{:016x}", self.pool.runtime.random_u64());
         let template = quorate_types::identifier::quote_ident(&self.pool.params.database);
         let create = format!("CREATE DATABASE {name} TEMPLATE {template}");
@@ -78,7 +80,9 @@ impl Database {
         self.pool.registry.copies.listed.lock().push(listed);
         copy.pool.keep_copy(|source| CopyLease { closed, node, _source: source });
 
-        self.batch(&create).await?;
+        // The creating session shares the lease: a dropped call may still commit, and the removal must follow that.
+        let creator = Database { pool: copy.pool.derive(self.pool.params.clone()) };
+        creator.batch(&create).await?;
         Ok(copy)
     }
 }

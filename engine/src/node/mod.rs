@@ -286,6 +286,11 @@ impl Node {
         self.inner.running.own_runtime.get_or_init(|| runtime);
     }
 
+    /// Fails if the tokio runtime of the node's tasks has ended.
+    pub(crate) fn check_runtime(&self) -> Result<()> {
+        self.inner.running.tasks.check_runtime()
+    }
+
     /// Sets the bytes of disk for the rows that statements cannot keep in memory; 32 GiB by default. A statement that needs more
     /// fails with 53400.
     pub fn limit_query_disk(&self, bytes: u64) {

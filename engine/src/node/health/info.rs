@@ -142,7 +142,7 @@ impl ClusterInfo for NodeInner {
     }
 
     fn failure(&self) -> Option<Error> {
-        self.running.store.failure().map(storage_error)
+        self.running.store.failure().map(storage_error).or_else(|| self.running.tasks.check_runtime().err())
     }
 
     async fn set_boundary(&self, boundary: SplitRequest) -> Result<()> {

@@ -52,6 +52,16 @@ impl NodeTasks {
         &self.runtime
     }
 
+    /// Fails if the tasks are gone although the node was not stopped, which happens when their tokio runtime ends.
+    pub(in crate::node) fn check_runtime(&self) -> crate::Result<()> {
+        if !self.tracker.is_empty() || self.stop.is_cancelled() {
+            return Ok(());
+        }
+        let error =
+            crate::Error::of_kind(crate::ErrorKind::Closed, "the tokio runtime that opened the database has ended");
+        Err(error.with_hint("To share a database between runtimes or tests, open it with Builder::own_threads."))
+    }
+
     /// The same set of tasks, whose new members run in another tokio runtime.
     pub(super) fn with_tokio_handle(&self, home: tokio::runtime::Handle) -> NodeTasks {
         NodeTasks { runtime: self.runtime.with_tokio_handle(home), ..self.clone() }

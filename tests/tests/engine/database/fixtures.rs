@@ -1,13 +1,21 @@
 //! Temporary copies of a database, and the runtimes from which tests use them.
 
 use quorate::{Database, ErrorKind, SqlState, blocking};
+use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
+use tokio::time::{Instant, sleep, timeout};
 
 const SCHEMA: &str = "CREATE TABLE note (id SERIAL PRIMARY KEY); INSERT INTO note DEFAULT VALUES";
 const COUNT_COPIES: &str = "SELECT count(*) FROM pg_database WHERE datname LIKE 'temporary%'";
 
 async fn count_copies(db: &Database) -> i64 {
     db.query_one(COUNT_COPIES, ()).await.unwrap()
+}
+
+async fn wait_for_removals(db: &Database) {
+    while count_copies(db).await > 0 {
+        sleep(Duration::from_millis(5)).await;
+    }
 }
 
 /// A runtime like that of `#[tokio::test]`.
@@ -33,12 +41,39 @@ fn parallel_tests_share_a_template_whose_runtime_has_ended() {
         }
     });
     test_runtime().block_on(async {
-        while count_copies(&template).await > 0 {
-            tokio::time::sleep(std::time::Duration::from_millis(5)).await;
-        }
+        wait_for_removals(&template).await;
         assert_eq!(template.query_one::<i64>("SELECT count(*) FROM note", ()).await.unwrap(), 1);
         template.close().await.unwrap();
     });
+}
+
+#[test]
+fn a_template_without_threads_of_its_own_says_what_it_lacks() {
+    let template = test_runtime().block_on(Database::in_memory()).unwrap();
+    test_runtime().block_on(async {
+        for error in [template.temporary_copy().await.unwrap_err(), template.batch(SCHEMA).await.unwrap_err()] {
+            assert!(error.hint().is_some_and(|hint| hint.contains("own_threads")), "{error:?}");
+        }
+    });
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
+async fn a_dropped_call_leaves_no_copy() {
+    let place = tempfile::tempdir().unwrap();
+    let db = Database::open(place.path()).await.unwrap();
+    db.batch(SCHEMA).await.unwrap();
+    let began = Instant::now();
+    db.temporary_copy().await.unwrap().close().await.unwrap();
+
+    // The calls are dropped at moments spread over their whole duration, so that some are in their commit.
+    let whole = began.elapsed();
+    for part in 0..60 {
+        drop(timeout(whole * part / 60, db.temporary_copy()).await);
+        sleep(whole).await;
+    }
+    timeout(Duration::from_secs(30), wait_for_removals(&db)).await.unwrap();
+    db.close().await.unwrap();
 }
 
 #[tokio::test]
