@@ -140,8 +140,8 @@ macro_rules! insert_all {
             /// tuple has one value for each, and a struct with `#[derive(Params)]` has a field for each. An empty list
             /// means all columns of the table for tuples, and all fields for structs. Other columns get their defaults.
             ///
-            /// Rights, triggers, constraints and row-level security apply as for `COPY ... FROM`. The call is not run
-            /// again after a conflict, since the iterator can be read only once.
+            /// Rights, triggers and constraints apply as for `COPY ... FROM`, which row-level security refuses. The
+            /// call is not run again after a conflict, since the iterator can be read only once.
             ///
             /// ```
             /// # async fn example(db: quorate::Database) -> quorate::Result<()> {

@@ -77,7 +77,18 @@ impl Database {
     }
 }
 
-/// One call of a closure.
+/// One call of a closure. It is `Send`, so a closure whose body is not must be refused:
+///
+/// ```compile_fail
+/// # async fn example(db: quorate::Database, mut counts: Vec<i32>) -> quorate::Result<i32> {
+/// db.try_transaction(async move |tx| {
+///     let count = std::cell::Cell::from_mut(&mut counts[0]);
+///     tx.batch("").await?;
+///     Ok(count.get())
+/// })
+/// .await
+/// # }
+/// ```
 struct ClosureFuture<'a, R>(LocalBoxFuture<'a, R>);
 
 impl<'a, R: 'a> ClosureFuture<'a, R> {
