@@ -4,7 +4,7 @@
 //! `start` fills this in; everything else only uses it. It knows nothing of what the tasks and threads do.
 //!
 //! Invariant: when [`RunningNode::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
-//! It can be opened again once the handles in here are dropped too. Only its last memtable is freed later.
+//! Only its last memtable is freed later.
 
 use super::storage::NodeMetadataStore;
 use super::threads::OwnRuntime;
@@ -119,7 +119,16 @@ impl RunningNode {
         let memory = self.engine.keep_memory();
         self.store.send(StoreEvent::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
-        let joined = runtime.run_blocking(move || threads.into_iter().all(|thread| thread.join().is_ok()));
+        let engine = self.engine.clone();
+        let joined = runtime.run_blocking(move || {
+            // A second stop has no threads to wait for, and must not close the engine before its last flush.
+            let is_first = !threads.is_empty();
+            let all_ended = threads.into_iter().all(|thread| thread.join().is_ok());
+            if is_first {
+                engine.close();
+            }
+            all_ended
+        });
         if joined.await != Some(true) {
             tracing::error!("a storage thread panicked");
         }

@@ -35,6 +35,7 @@ async fn show(db: &Database, name: &str) -> String {
 async fn close_frees_the_directory_while_handles_live() {
     let place = tempfile::tempdir().unwrap();
     let db = with_table(Database::open(place.path()).await.unwrap()).await;
+    let _node = db.node();
     let statement = db.prepare("SELECT a FROM t").await.unwrap();
     let role = db.as_role("app");
     let session = db.as_role("app").session().await.unwrap();
