@@ -51,7 +51,7 @@ pub fn is_built_in_name(name: &str) -> bool {
         || quorate_function::is_in_postgres(name)
         || quorate_function::is_sql_json(name)
         || quorate_function::extension::extension_of_function(name).is_some()
-        || crate::plan::AggregateFunction::by_name(name).is_some()
+        || quorate_function::aggregate::AggregateFunction::by_name(name).is_some()
         || quorate_types::identifier::is_reserved_word(name)
         || super::routine::is_call_like_keyword(name)
         || Type::by_name(name).is_some()
