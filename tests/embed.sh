@@ -5,7 +5,7 @@
 #
 #   tests/embed.sh [PROGRAM...]
 #
-# Each PROGRAM is the folder of a crate that was written against an earlier release. It is run against the archives, too.
+# Each PROGRAM is the folder of a crate that was written against an earlier release. It is run against both.
 set -euo pipefail
 programs=()
 for program in "$@"; do programs+=("$(realpath "$program")"); done
@@ -31,6 +31,17 @@ run_example() { # NAME
   done
 }
 
+add_programs() { # SOURCE: copies them here, with this source of the library in their manifests
+  local program name
+  for program in "${programs[@]}"; do
+    name=$(sed -n 's/^name = "\(.*\)"/\1/p' "$program/Cargo.toml")
+    cp -r --no-preserve=mode "$program" "$name"
+    sed -i "/^quorate = /s|path = \"[^\"]*\"|$1|; /^\[workspace\]/d" "$name/Cargo.toml"
+  done
+}
+
+run_programs() { for name in written-against-*; do (cd "$name" && "$CARGO_TARGET_DIR/debug/$name"); done; }
+
 run_command() { "$1" sql -e 'SELECT 6 * 7' | grep -w 42 >/dev/null; }
 
 cd "$root"
@@ -43,12 +54,20 @@ git clone --quiet "$root" repository
 (cd repository && cargo tree --quiet --locked --package quorate-cli >/dev/null)
 step 'the command from git resolves with its lock file'
 
-new_example from-git repository/README.md quorate --git "file://$outside/repository"
-(cd from-git && cargo build --quiet)
+# One workspace holds all users of a source, so that the library is built once for them.
+shopt -s nullglob
+mkdir git-users && cd git-users
+add_programs "git = \"file://$outside/repository\""
+printf '[workspace]\nresolver = "3"\nmembers = ["*"]\n' >Cargo.toml
+new_example from-git ../repository/README.md quorate --git "file://$outside/repository"
+# README's example must do without the features that the programs turn on.
+cargo check --quiet --package from-git
+cargo build --quiet
 run_example from-git
-step 'the library from git works'
+run_programs
+step "the library and ${#programs[@]} programs of earlier releases work from git"
 
-# One workspace holds all users of the archives, so that the library is built once for them.
+cd "$outside"
 mkdir -p archives users
 patches=
 for archive in "$CARGO_TARGET_DIR"/package/*.crate; do
@@ -61,16 +80,11 @@ for archive in "$CARGO_TARGET_DIR"/package/*.crate; do
 done
 mv archives/quorate-cli users
 cd users
-for program in "${programs[@]}"; do
-  name=$(sed -n 's/^name = "\(.*\)"/\1/p' "$program/Cargo.toml")
-  cp -r --no-preserve=mode "$program" "$name"
-  sed -i '/^quorate = /s/path = "[^"]*"/version = "*"/; /^\[workspace\]/d' "$name/Cargo.toml"
-done
+add_programs 'version = "*"'
 printf '[workspace]\nresolver = "3"\nmembers = ["*"]\n[patch.crates-io]\n%s' "$patches" >Cargo.toml
 new_example from-package ../archives/quorate/README.md quorate --path "$outside/archives/quorate"
 cargo build --quiet
 run_command "$CARGO_TARGET_DIR/debug/quorate"
 run_example from-package
-shopt -s nullglob
-for name in written-against-*; do (cd "$name" && "$CARGO_TARGET_DIR/debug/$name"); done
+run_programs
 step "the command, the library and ${#programs[@]} programs of earlier releases work from the archives"
