@@ -46,7 +46,7 @@ run_command() { "$1" sql -e 'SELECT 6 * 7' | grep -w 42 >/dev/null; }
 
 cd "$root"
 rm -rf "$CARGO_TARGET_DIR/package"
-cargo package --quiet --workspace --exclude quorate-{features,models,tests} --locked --no-verify --allow-dirty
+cargo package --quiet --workspace --exclude=quorate-{features,models,tests} --locked --no-verify --allow-dirty
 cd "$outside"
 git clone --quiet "$root" repository
 
