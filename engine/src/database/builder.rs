@@ -133,9 +133,9 @@ impl Builder {
     /// Registers a scalar function that the statements of every role can call. The signature has built-in types, as in
     /// `"repeat_word(text, int) -> text"`; a wrong one fails the opening.
     ///
-    /// A NULL argument makes the result NULL without a call, unless its Rust type is an `Option`. An error or a panic fails
-    /// the statement. The function runs on the statement's task, so it must not block, and it is called again if the
-    /// statement is retried. Views, defaults, routines and other stored objects cannot call it.
+    /// A NULL argument makes the result NULL without a call, unless its Rust type is an `Option`. An error or a panic
+    /// fails the statement. The function runs on the statement's task, so it must not block, and it is called again if
+    /// the statement is retried. Views, defaults, routines and other stored objects cannot call it.
     ///
     /// ```
     /// # #[tokio::main]

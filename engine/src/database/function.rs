@@ -16,8 +16,8 @@ use std::sync::Arc;
 
 /// A closure or function that SQL can call; see [`Builder::function`](super::Builder::function).
 ///
-/// It is implemented for all `Fn(A, B, ...) -> quorate::Result<R>` with up to eight arguments that are [`FromValue`], and a
-/// result that is [`IntoValue`].
+/// It is implemented for all `Fn(A, B, ...) -> quorate::Result<R>` with up to eight arguments that are [`FromValue`],
+/// and a result that is [`IntoValue`].
 #[diagnostic::on_unimplemented(
     note = "give each argument an owned type that implements `FromValue`, and return a `quorate::Result`",
     note = "for example: `|text: String| Ok(text.len())`"
@@ -205,8 +205,8 @@ fn parse_type(text: &str) -> Result<(DeclaredType, Type), String> {
     }
 }
 
-/// An error of the function as one of its statement. Only errors about data keep their SQLSTATE: the session would take most
-/// others for news of its own transaction, and would run it again or report its outcome as unknown.
+/// An error of the function as one of its statement. Only errors about data keep their SQLSTATE: the session would
+/// take most others for news of its own transaction, and would run it again or report its outcome as unknown.
 fn to_statement_error(error: Error) -> Error {
     match error.sqlstate() {
         Some(state) if ["22", "23", "P0"].iter().any(|class| state.as_str().starts_with(class)) => error.without_span(),

@@ -226,7 +226,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// Lets the threads in [`Engine::serve`] return soon.
     fn end_service(&self) {}
 
-    /// Waits for the writes under way, refuses all further ones, and unlocks the files, even if readers still hold the engine.
+    /// Waits for the writes under way, refuses further ones, and unlocks the files, even if readers hold the engine.
     fn close(&self) {}
 
     /// Keeps the newest writes and the cached values in memory, until the result is dropped. It keeps no file open.

@@ -1,7 +1,7 @@
 //! Native functions: scalar functions that the program around a node has written in Rust.
 //!
-//! They belong to one node and are stored nowhere. Every version of that node's catalog shares one registry, so that the binder and
-//! the executor find them wherever they find other names.
+//! They belong to one node and are stored nowhere. Every version of that node's catalog shares one registry, so that the
+//! binder and the executor find them wherever they find other names.
 
 use super::CatalogView;
 use quorate_types::error::Result;
@@ -25,7 +25,7 @@ pub struct NativeFunction {
 pub struct NativeRegistry(Arc<OnceLock<BTreeMap<String, NativeFunction>>>);
 
 impl NativeRegistry {
-    /// Sets the functions, once and before the node runs a statement of the program: cached plans would not notice a change.
+    /// Sets the functions. It is called once, before the program runs a statement: cached plans would miss a change.
     pub fn set(&self, functions: BTreeMap<String, NativeFunction>) {
         let was_empty = self.0.set(functions).is_ok();
         debug_assert!(was_empty, "native functions are registered once");

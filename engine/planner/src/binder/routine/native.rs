@@ -1,7 +1,7 @@
 //! Calls of native functions (`catalog/native.rs`).
 //!
-//! Only the text of a client's statement can call one. There it hides the routines of its name, so that no role can divert the
-//! program's calls. Stored SQL and the bodies of routines mean the same with and without it.
+//! Only the text of a client's statement can call one. There it hides the routines of its name, so that no role can
+//! divert the program's calls. Stored SQL and the bodies of routines mean the same with and without it.
 //!
 //! Invariant: no text that the catalog keeps calls a native function, since other nodes and programs lack it.
 
