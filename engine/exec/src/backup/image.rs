@@ -93,7 +93,7 @@ impl CatalogImage {
                 Some(SavedKeyKind::Descriptor(id)) => {
                     // An object can commit at a lower ID than the transaction that allocated its ids.
                     let descriptor = Descriptor::from_bytes(value)?;
-                    next_id = descriptor.mentioned_ids()?.last().map_or(next_id, |last| next_id.max(last + 1));
+                    next_id = descriptor.mentioned_ids().last().map_or(next_id, |last| next_id.max(last + 1));
                     entries.descriptors.insert(id, descriptor);
                 }
                 Some(SavedKeyKind::Comment(id, column)) => {

@@ -361,10 +361,10 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         }
         let made = known.is_none().then(|| descriptor.clone());
         let used: BTreeSet<ObjectAddress> = self.view.uses_of(id).iter().map(|edge| edge.used).collect();
-        let mut view = self.view.with(descriptor);
+        let view = Arc::make_mut(&mut self.view);
+        view.insert_object(descriptor);
         view.count_entry(id, CatalogEntryKind::Descriptor, stored_bytes);
-        let view = Arc::new(view);
-        self.view = view.clone();
+        let view = self.view.clone();
         for edge in view.uses_of(id).iter().filter(|edge| !used.contains(&edge.used)) {
             self.lock_dependency(edge.used.id).await?;
         }
@@ -483,7 +483,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         }
         self.move_comments(id, None);
         before.index_and_constraint_ids().into_iter().for_each(|member| self.move_comments(member, None));
-        self.view = Arc::new(self.view.without(id));
+        Arc::make_mut(&mut self.view).remove_object(id);
         self.mark_changed(id);
         Ok(())
     }

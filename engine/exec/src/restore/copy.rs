@@ -197,7 +197,7 @@ impl CatalogCopier<'_> {
             let is_part = |id: &u32| {
                 image.catalog.containing_descriptor(*id).is_none_or(|it| self.choice.copied.contains(&it.id()))
             };
-            wanted.extend(descriptor.mentioned_ids()?.into_iter().filter(|id| *id >= FIRST_USER_OID).filter(is_part));
+            wanted.extend(descriptor.mentioned_ids().into_iter().filter(|id| *id >= FIRST_USER_OID).filter(is_part));
         }
         let defaults = image.catalog.roles().flat_map(|role| &role.record.defaults);
         wanted.extend(defaults.filter(|it| self.choice.copied.contains(&it.database.0)).map(|it| it.id));

@@ -22,7 +22,7 @@ pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) 
             .filter(|new| accepts_old_rows(comparison, new, old))
             .ok_or_else(|| table_changed_error(name))?;
         let mut table = Table { closed: false, ..new.as_ref().clone() };
-        used.extend(Descriptor::Table(table.clone()).mentioned_ids()?);
+        used.extend(Descriptor::Table(table.clone()).mentioned_ids());
         if table.partitioning.is_none() {
             let count = u32::try_from(table.indexes.len()).unwrap_or_default() + 1;
             let first = store::allocate_ids(client, count).await?;

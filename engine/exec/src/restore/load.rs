@@ -30,25 +30,22 @@ pub async fn load(context: &mut Context<'_>, restoration: &CatalogRestore, sourc
         has_work && counts.get(*key) != Some(&0)
     };
     let read: Vec<_> = restoration.tables.iter().filter(is_read).collect();
-    if read.is_empty() {
-        return Ok(counts.values().sum());
-    }
+    let layouts = Vec::from_iter(read.iter().map(|(_, (table, _))| TableLayout::new(Arc::new(table.clone()))));
+    let Some(mut bulk) = layouts.first().map(BulkWriter::new) else { return Ok(counts.values().sum()) };
     let planned = Arc::new(restoration.catalog_for_index_builds(&context.env.facts.catalog));
-    for (done, (key, (table, recheck))) in read.iter().enumerate() {
+    for (done, ((key, (table, recheck)), layout)) in read.iter().zip(&layouts).enumerate() {
         source.indexed(done, read.len());
+        // A function in a constraint or an index may read the earlier tables.
+        if !recheck.is_empty() || table.indexes.iter().any(|index| index.stored_sql().next().is_some()) {
+            bulk.finish(context.client).await?;
+        }
+        bulk.layout = layout;
         let context = &mut *as_table_owner(context, &planned, table)?;
+        let writer = &mut CatalogWriter::new(context, planned.clone(), false);
         let staging = staged.get(*key).map(|staging| (staging, &restoration.new_ids));
-        counts.insert(
-            **key,
-            validate_and_build_indexes(
-                &mut CatalogWriter::new(context, planned.clone(), false),
-                table,
-                recheck,
-                staging,
-            )
-            .await?,
-        );
+        counts.insert(**key, validate_and_build_indexes(writer, &mut bulk, recheck, staging).await?);
     }
+    bulk.finish(context.client).await?;
     Ok(counts.values().sum())
 }
 
@@ -98,15 +95,16 @@ async fn replay(
     Ok(prefixes.into_iter().map(|(old, (_, count))| (old, count)).collect())
 }
 
-/// Checks the loaded rows of a table against its newer constraints, builds its secondary indexes, and counts the rows. With
-/// `staging`, the rows are translated from there into the table first.
+/// Checks the loaded rows of `bulk`'s table against its newer constraints, writes its secondary indexes, and counts the
+/// rows. With `staging`, the rows are translated from there into the table first.
 async fn validate_and_build_indexes(
     writer: &mut CatalogWriter<'_, '_>,
-    table: &Table,
+    bulk: &mut BulkWriter<'_>,
     recheck: &PendingConstraints,
     staging: Option<(&Arc<Table>, &ObjectIdMapping)>,
 ) -> Result<u64> {
-    let layout = TableLayout::new(Arc::new(table.clone()));
+    let layout = bulk.layout;
+    let table = &*layout.table;
     let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
     let mut txn = writer.context.client.begin(options).await?;
     let mut count = 0;
@@ -120,8 +118,7 @@ async fn validate_and_build_indexes(
         return Ok(count);
     }
     let staged = staging.map(|(staged, _)| TableLayout::new(staged.clone()));
-    let (mut loaded, mut bulk) =
-        (TablePager::unvalidated(staged.as_ref().unwrap_or(&layout)), BulkWriter::new(&layout));
+    let mut loaded = TablePager::unvalidated(staged.as_ref().unwrap_or(layout));
     while let Some(mut rows) = loaded.next_in_txn(&mut txn).await? {
         if let Some((_, new_ids)) = staging {
             new_ids.translate_rows(writer, table, &mut rows)?;
@@ -130,8 +127,7 @@ async fn validate_and_build_indexes(
         count += rows.len() as u64;
         let hint = "Restore the whole database under another name, and copy the rows from there.";
         recheck.run(writer, table, &rows).await.map_err(|error| add_recovery_hint(error, table, hint.to_owned()))?;
-        build::write_secondary(writer, &mut bulk, rows).await?;
+        build::write_secondary(writer, bulk, rows).await?;
     }
-    bulk.finish(writer.context.client).await?;
     Ok(count)
 }

@@ -241,7 +241,7 @@ impl<'a> RestoredObjects<'a> {
         let image = self.image;
         while let Some(id) = waiting.pop() {
             let Some(user) = image.catalog.descriptor(id) else { continue };
-            for used in self.required_descriptors(user)? {
+            for used in self.required_descriptors(user) {
                 waiting.extend(self.resolve(used, &mut BTreeSet::new())?);
             }
             self.check_columns(user)?;
@@ -251,22 +251,21 @@ impl<'a> RestoredObjects<'a> {
 
     /// The descriptors that `user` requires. A table does not require the parents of its foreign keys, nor a partition
     /// its partitioned table.
-    fn required_descriptors(&self, user: &SharedDescriptor) -> Result<Vec<&'a SharedDescriptor>> {
+    fn required_descriptors(&self, user: &SharedDescriptor) -> Vec<&'a SharedDescriptor> {
         let mut descriptor = user.to_descriptor();
         if let Descriptor::Table(table) = &mut descriptor {
             table.foreign_keys.clear();
             table.referenced_by.clear();
             table.detach_from_parent();
         }
-        let (image, mut ids) = (self.image, descriptor.mentioned_ids()?);
+        let (image, mut ids) = (self.image, descriptor.mentioned_ids());
         ids.insert(user.name().parent);
         ids.extend(self.extensions.range((user.id(), 0)..=(user.id(), u32::MAX)).map(|(_, extension)| *extension));
         ids.extend(descriptor.uses(&image.catalog).iter().map(|edge| edge.used.id));
-        Ok(ids
-            .into_iter()
+        ids.into_iter()
             .filter_map(|id| image.catalog.containing_descriptor(id))
             .filter(|it| it.id() != user.id())
-            .collect())
+            .collect()
     }
 
     /// Finds an object in this cluster, or else copies it. Returns the descriptors added.
@@ -281,7 +280,7 @@ impl<'a> RestoredObjects<'a> {
         }
         // An object's name is made of ids too: of its parent, and of the types of a routine's arguments.
         for inner in self
-            .required_descriptors(used)?
+            .required_descriptors(used)
             .into_iter()
             .filter(|it| !matches!(it, SharedDescriptor::Table(_) | SharedDescriptor::Role(_)))
         {

@@ -31,13 +31,13 @@ impl Descriptor {
     }
 
     /// All ids in it: its own, those of its parts, and those of the objects that it names.
-    pub fn mentioned_ids(&self) -> Result<BTreeSet<u32>> {
+    pub fn mentioned_ids(&self) -> BTreeSet<u32> {
         let mut ids = BTreeSet::new();
-        self.renumbered(&mut |id| {
-            ids.insert(id);
-            id
-        })?;
-        Ok(ids)
+        self.clone().renumber(&mut |oid| {
+            ids.insert(base_id_of_oid(oid));
+            oid
+        });
+        ids
     }
 }
 

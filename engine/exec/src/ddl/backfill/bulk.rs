@@ -81,6 +81,7 @@ impl<'l> IndexEntryBatch<'l> {
 
 /// Writes into new indexes of a table. The entries are complete only after [`BulkWriter::finish`].
 pub struct BulkWriter<'l> {
+    /// It may change between writes, so that the entries of several small tables share a commit.
     pub layout: &'l TableLayout,
     staging: Option<Box<Transaction>>,
     staged_bytes: usize,

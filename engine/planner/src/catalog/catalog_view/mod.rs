@@ -195,22 +195,30 @@ impl CatalogView {
     /// As [`CatalogView::with`] for each object in turn, but the shared nodes of the maps are copied only once.
     pub fn with_all(&self, descriptors: &mut dyn Iterator<Item = Descriptor>) -> CatalogView {
         let mut view = self.clone();
-        for descriptor in descriptors {
-            let id = descriptor.id();
-            view.remove(id);
-            view.put(descriptor);
-            view.add_dependency_edges(id);
-        }
+        descriptors.for_each(|descriptor| view.insert_object(descriptor));
         view
     }
 
     /// A copy without an object.
     pub fn without(&self, id: u32) -> CatalogView {
         let mut view = self.clone();
-        view.remove(id);
-        view.ownerships.remove(&id);
-        view.sizes.remove_ids(&(id..=id));
+        view.remove_object(id);
         view
+    }
+
+    /// As [`CatalogView::with`], for a copy that is not shared yet.
+    pub fn insert_object(&mut self, descriptor: Descriptor) {
+        let id = descriptor.id();
+        self.remove(id);
+        self.put(descriptor);
+        self.add_dependency_edges(id);
+    }
+
+    /// As [`CatalogView::without`], for a copy that is not shared yet.
+    pub fn remove_object(&mut self, id: u32) {
+        self.remove(id);
+        self.ownerships.remove(&id);
+        self.sizes.remove_ids(&(id..=id));
     }
 
     /// A copy that notes its look-ups.
