@@ -4,15 +4,29 @@
 //! # #[tokio::main]
 //! # async fn main() -> quorate::Result<()> {
 //! let db = quorate::Database::open("./bank").await?; // or Database::in_memory()
-//! db.execute("CREATE TABLE IF NOT EXISTS account (id INT PRIMARY KEY, balance INT NOT NULL)", ()).await?;
-//! let sum: Option<i64> = db.query_one("SELECT sum(balance) FROM account", ()).await?;
-//! # drop(sum);
+//! db.batch("CREATE TABLE IF NOT EXISTS note (text TEXT)").await?;
+//! db.execute("INSERT INTO note VALUES ($1)", ("hello",)).await?;
+//! let notes: Vec<String> = db.query_all("SELECT text FROM note", ()).await?;
+//! # drop(notes);
 //! db.close().await
 //! # }
 //! ```
 //!
 //! One [`Database`] is an in-memory database for a test, a durable directory on one machine, or a member of a sharded,
 //! replicated cluster ([`Node`]).
+//!
+//! | To | see |
+//! |---|---|
+//! | run a transaction that is retried after conflicts | [`Database::transaction`], [`Database::try_transaction`] |
+//! | use structs as rows and parameters | [`derive@FromRow`], [`derive@Params`] |
+//! | write one function for a database and a transaction | [`Executor`] |
+//! | load many rows | [`Database::insert_all`] |
+//! | apply migrations | [`Database::migrate`] |
+//! | give each test a database | [`Database::temporary_copy`] |
+//! | use sqlx, Diesel or SeaORM | [`Database::serve`] |
+//! | call Rust from SQL | [`Builder::function`] |
+//!
+//! # Design
 //!
 //! ```text
 //!    server (PostgreSQL wire)   database (embedded API)   http (console, metrics)
@@ -51,14 +65,17 @@ mod subscription;
 use quorate_derive::boxed;
 
 #[cfg(feature = "blocking")]
+#[doc(inline)]
 pub use database::blocking;
 #[doc(inline)]
 pub use database::convert;
+#[doc(inline)]
 pub use database::{
     AsyncFunc, Builder, ColumnMap, Database, Executor, FromRow, FromValue, IntoValue, Isolation, NamedParams, Params,
     PositionalParams, Row, Rows, Session, Statement, Transaction, TxOptions,
 };
 pub use error::{Error, ErrorKind, Result, SqlState};
+#[doc(inline)]
 pub use node::Node;
 pub use quorate_derive::{FromRow, FromValue, IntoValue, Params};
 #[doc(inline)]

@@ -1,4 +1,6 @@
-//! SQL values and types. The layers that read, plan and run SQL are crates of their own, each using only those below it:
+//! SQL values and types.
+//!
+//! The layers that read, plan and run SQL are crates of their own, each using only those below it:
 //!
 //! ```text
 //!   quorate-exec       operators, writes, schema changes, system tables, settings

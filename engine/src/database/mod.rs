@@ -45,6 +45,10 @@
 //! Invariant: a connection in the pool is outside of a transaction, with its settings as they were at its start.
 //! Invariant: nothing of an earlier attempt of a transaction closure is left when the next begins.
 
+// The documentation lists methods in the order of these modules, so those for opening and querying come first.
+mod handle;
+mod retry;
+
 mod backup;
 #[cfg(feature = "blocking")]
 pub mod blocking;
@@ -59,7 +63,6 @@ mod fixtures;
 mod from_row;
 mod from_value;
 mod function;
-mod handle;
 mod into_value;
 mod migrations;
 mod named;
@@ -69,7 +72,6 @@ mod notifications;
 mod outcome;
 mod params;
 mod pool;
-mod retry;
 mod row;
 mod rows;
 mod serve;
