@@ -67,6 +67,7 @@ const SQLSTATE_HELP_PAGES: &[(&str, &str, &str)] = &[
     ("26", "There is no prepared statement of that name.", "PREPARE it first."),
     ("28", "The role does not exist or may not connect.", "Check user and password."),
     ("2B", "Other objects depend on it.", "Drop those first, or use CASCADE."),
+    ("38", "A function written in Rust returned an error or panicked.", "Read the message, which is the function's."),
     ("3B", "There is no savepoint of that name.", "SAVEPOINT name first."),
     ("3D", "There is no database of that name.", "\\l lists databases."),
     ("3F", "There is no schema of that name.", "\\dn lists schemas."),
