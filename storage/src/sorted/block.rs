@@ -107,6 +107,15 @@ impl SortedBlock {
         Some(self.first_reaching(places.clone(), key)).filter(|place| *place < places.end && self.key(*place) == key)
     }
 
+    /// Begins to load the offsets of a few pairs into the CPU cache, while the caller finds out which of them it needs.
+    #[inline]
+    pub(super) fn prefetch_offsets(&self, places: Range<usize>) {
+        for place in [places.start, places.start.midpoint(places.end), places.end] {
+            // The count follows the last offset, so the end has a byte too.
+            std::hint::black_box(self.bytes[self.offsets + 2 * WORD_BYTES * place]);
+        }
+    }
+
     /// The indexes of the keys in `span`.
     pub fn within(&self, span: &Span) -> Range<usize> {
         self.count_below(&span.start)..self.count_below(&span.end)

@@ -17,5 +17,5 @@ mod merge;
 pub use block::{BlockBuilder, SortedBlock};
 pub use cursor::{BlockCursor, BlockIter};
 pub use disjoint::{DisjointBlocks, KeyBounds};
-pub(crate) use heads::AbbreviatedKeys;
+pub use heads::AbbreviatedKeys;
 pub use merge::{MergeIter, MergeSource, in_direction};
