@@ -9,10 +9,11 @@ use crate::transaction::writes::recording::buffered_keys;
 use bytes::Bytes;
 use quorate_storage::scratch::{KeyHash, Segment, SegmentFile};
 use quorate_storage::sorted::{
-    BlockBuilder, BlockCursor, BlockIter, DisjointBlocks, KeyBounds, SortedBlock, in_direction,
+    AbbreviatedKeys, BlockBuilder, BlockCursor, BlockIter, DisjointBlocks, KeyBounds, SortedBlock, in_direction,
 };
 use quorate_storage::{Error, Span};
-use std::sync::{Arc, Weak};
+use smallvec::SmallVec;
+use std::sync::{Arc, OnceLock, Weak};
 
 /// Size at which a block is full. On disk it is half of that, since a lookup reads a whole block.
 pub(in crate::transaction) const BLOCK_BYTES: usize = 32 << 10;
@@ -29,11 +30,14 @@ const MAX_GAP_SPLITS_PER_MERGE: usize = 4;
 /// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.
 const TIER_FAN_OUT: usize = 16;
 
+/// Typical keys are stored inline, so that a step of the search for a piece misses the CPU cache once instead of twice.
+type PieceBound = SmallVec<[u8; 24]>;
+
 /// A block in memory or a segment on disk, with a summary that needs no read.
 #[derive(Debug)]
 pub(in crate::transaction) struct RunPiece {
-    first: Vec<u8>,
-    last: Vec<u8>,
+    first: PieceBound,
+    last: PieceBound,
     pub bytes: usize,
     /// A lower bound of the positions of its writes.
     pub oldest: u64,
@@ -42,7 +46,8 @@ pub(in crate::transaction) struct RunPiece {
 
 #[derive(Debug)]
 enum PieceStorage {
-    Memory(SortedBlock),
+    /// The first lookup makes the heads, which settle most lookups of absent keys. Their memory is not counted.
+    Memory(SortedBlock, OnceLock<AbbreviatedKeys>),
     Disk(Segment),
 }
 
@@ -81,13 +86,14 @@ impl WriteRuns {
     /// The blocks in memory.
     pub fn blocks(&self) -> impl Iterator<Item = &SortedBlock> {
         self.0.iter().flat_map(|run| run.pieces.iter()).filter_map(|piece| match &piece.content {
-            PieceStorage::Memory(block) => Some(block),
+            PieceStorage::Memory(block, _) => Some(block),
             PieceStorage::Disk(_) => None,
         })
     }
 
     pub fn add_block(&mut self, block: SortedBlock, oldest: u64) {
-        self.insert_piece(RunPiece::new(std::slice::from_ref(&block), oldest, PieceStorage::Memory(block.clone())));
+        let content = PieceStorage::Memory(block.clone(), OnceLock::new());
+        self.insert_piece(RunPiece::new(std::slice::from_ref(&block), oldest, content));
     }
 
     /// Adds the pieces of other runs.
@@ -200,7 +206,7 @@ pub(super) fn cursor<'a>(
         let span = Arc::clone(&shared);
         let pieces = in_direction(pieces.iter(), reverse).filter(move |piece| piece.oldest < before);
         Box::new(pieces.flat_map(move |piece| match &piece.content {
-            PieceStorage::Memory(block) => either::Left(std::iter::once(Ok(block.clone()))),
+            PieceStorage::Memory(block, _) => either::Left(std::iter::once(Ok(block.clone()))),
             PieceStorage::Disk(segment) => either::Right(segment.blocks(&span, reverse)),
         }))
     };
@@ -213,7 +219,7 @@ impl WriteRun {
     pub fn least_key_from(&self, span: &Span) -> Option<&[u8]> {
         let piece = self.pieces.overlapping(span).first()?;
         Some(match &piece.content {
-            PieceStorage::Memory(block) => block.key(block.count_below(&span.start)),
+            PieceStorage::Memory(block, _) => block.key(block.count_below(&span.start)),
             PieceStorage::Disk(_) => &piece.first,
         })
     }
@@ -238,14 +244,18 @@ impl WriteRun {
 impl RunPiece {
     /// The piece of one or more blocks.
     fn new(blocks: &[SortedBlock], oldest: u64, content: PieceStorage) -> Arc<RunPiece> {
-        let (first, last) = (blocks[0].first_key().to_vec(), blocks[blocks.len() - 1].last_key().to_vec());
+        let first = PieceBound::from_slice(blocks[0].first_key());
+        let last = PieceBound::from_slice(blocks[blocks.len() - 1].last_key());
         let bytes = blocks.iter().map(|block| block.bytes().len()).sum();
         Arc::new(RunPiece { first, last, bytes, oldest, content })
     }
 
     pub fn get(&self, key: &[u8], hash: KeyHash) -> Result<Option<Bytes>, Error> {
         match &self.content {
-            PieceStorage::Memory(block) => Ok(block.find(key).map(|place| block.pair(place).1)),
+            PieceStorage::Memory(block, heads) => {
+                let place = heads.get_or_init(|| AbbreviatedKeys::of(block)).find(block, key);
+                Ok(place.map(|place| block.bytes().slice(block.value_range(place))))
+            }
             PieceStorage::Disk(segment) => segment.get(key, hash),
         }
     }
