@@ -27,16 +27,16 @@ impl LsmEngine {
         self.flush_sealed(&self.flushing.lock(), false)
     }
 
-    /// Like [`LsmEngine::flush`]. That of a persist, as by a close or after a snapshot, `may_divide` a large memtable between two
-    /// threads. Others do not, since the halves may be too small for the last level.
+    /// Like [`LsmEngine::flush`]. A caller waits for that of a persist, as by a close or after a snapshot, so it `may_divide`
+    /// its tables between two threads, and cuts a large memtable in halves for them. Others do not, since the halves may be
+    /// too small for the last level.
     pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>, may_divide: bool) -> Result<bool, Error> {
         self.check_not_failed()?;
         let layers = self.layers();
         let Some(memtable) = layers.sealed.clone() else { return Ok(false) };
         // Remove unused files first: leftovers of an earlier start may be filling the disk.
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
-        let is_divided =
-            may_divide && memtable.written_bytes() >= 4 * self.sizes.small && self.pace.has_worker(EngineTask::Flush);
+        let is_divided = may_divide && self.pace.has_worker(EngineTask::Flush);
         let new =
             self.write_memtable_tables(&memtable, &layers.tables, is_divided).map_err(|error| self.fail(error))?;
         let (edit, tables) = edit_adding_tables(new, memtable.newest_batch());
@@ -56,7 +56,8 @@ impl LsmEngine {
     ) -> Result<Vec<NewTable>, Error> {
         let all = Span::new([], vec![u8::MAX; MAX_KEY_BYTES + 1]);
         let mut parts = Vec::from_iter(Keyspace::ALL.map(|keyspace| (keyspace, all.clone())));
-        if is_divided && let Some(median) = memtable.samples.median(Keyspace::Data).filter(|key| !key.is_empty()) {
+        let is_halved = is_divided && memtable.written_bytes() >= 4 * self.sizes.small;
+        if is_halved && let Some(median) = memtable.samples.median(Keyspace::Data).filter(|key| !key.is_empty()) {
             parts.retain(|(keyspace, _)| *keyspace != Keyspace::Data);
             let halves = [Span::new(all.start, &*median), Span::new(&*median, all.end)];
             parts.splice(..0, halves.map(|half| (Keyspace::Data, half)));
