@@ -65,7 +65,7 @@ impl ServedUrls {
 }
 
 impl Database {
-    /// A URL by which sqlx, Diesel, SeaORM or any other PostgreSQL client on this machine reaches this database:
+    /// A URL by which sqlx, Diesel, SeaORM or another PostgreSQL client on this machine reaches this database:
     /// `postgres://root:SECRET@127.0.0.1:PORT/postgres`, with a free port and a random secret. A second call returns
     /// the same URL.
     ///

@@ -8,7 +8,8 @@ use quorate_net::runtime::Runtime;
 use ring::{digest, hmac, pbkdf2};
 use std::num::NonZeroU32;
 
-/// Iterations slow down the guessing of weak passwords. For a random secret they would only slow down each login.
+/// Iterations slow down the guessing of weak passwords. For a random secret they would only slow down each login, most of
+/// all in the unoptimized client of a test. The price is that a few drivers insist on 4,096, as RFC 7677 recommends.
 const SECRET_ITERATIONS: NonZeroU32 = NonZeroU32::MIN;
 
 /// One role that a private listener admits. It has no `Debug`, so that the secret stays out of logs.
