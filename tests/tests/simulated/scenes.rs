@@ -137,6 +137,18 @@ fn a_closure_tells_nothing_that_was_never_committed() {
 }
 
 #[test]
+fn a_closure_is_run_again_if_a_statement_fails_for_a_row_that_was_never_committed() {
+    let quotient = beside_a_commit_that_never_is(async |db| {
+        let divide = async |tx: &Transaction| {
+            let b: i32 = tx.query_one("SELECT b FROM t WHERE a = 1 FOR UPDATE", ()).await?;
+            tx.query_one::<String>("SELECT (100 / ($1::int - 1))::text", (b,)).await
+        };
+        db.transaction(divide).await
+    });
+    assert_eq!(quotient.unwrap(), "25");
+}
+
+#[test]
 fn an_error_of_the_application_tells_nothing_that_was_never_committed() {
     let told = beside_a_commit_that_never_is(async |db| {
         let refused = db.try_transaction(async |tx| -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
