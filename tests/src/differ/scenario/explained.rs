@@ -17,6 +17,8 @@ pub(super) const UNDONE_ACTION: &str =
     "a trigger has undone a referential action, so PostgreSQL has rows without parent";
 pub(super) const DEFERRED_DEFAULT: &str =
     "a deferred foreign key is checked at the commit also where SET DEFAULT has put the old key back";
+pub(super) const NEWEST_ROW_LOCKED: &str =
+    "at SERIALIZABLE, FOR KEY SHARE returns the newest version of its row, and PostgreSQL that of the snapshot";
 pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, which break a check in PostgreSQL too";
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a constraint which is NOT VALID";
@@ -44,6 +46,12 @@ pub(super) struct StatementContext<'a> {
 impl StatementContext<'_> {
     fn has_level(&self, level: &str) -> bool {
         !self.other.is_empty() && self.own.iter().any(|sql| sql.contains(level))
+    }
+
+    /// The query without its lock, if it takes KEY SHARE at SERIALIZABLE beside another session.
+    pub fn serializable_key_share_query(&self) -> Option<&str> {
+        let (query, _) = self.sql.split_once(" FOR KEY SHARE")?;
+        (query.starts_with("SELECT * FROM ") && self.has_level("SERIALIZABLE")).then_some(query)
     }
 
     fn has_one_snapshot(&self) -> bool {

@@ -12,7 +12,7 @@ use super::grammar::Grammar;
 use super::servers::Servers;
 use super::step::{Check, Step, begins, is_open_after};
 use super::stream::ReplicationStreams;
-use crate::differ::answer::{Answer, Row};
+use crate::differ::answer::{Answer, DifferenceKind, Row};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -275,6 +275,9 @@ impl<'a> StoryPlayer<'a> {
         if !failures.1 && self.open[session] && self.defers_set_default(session, &expected.answer).await? {
             return Err(StopReason::Explained(explained::DEFERRED_DEFAULT.to_owned()));
         }
+        if self.has_locked_newest_row(&situation, &expected.answer, &actual.answer).await {
+            return Err(StopReason::Explained(explained::NEWEST_ROW_LOCKED.to_owned()));
+        }
         self.agree(sql, "answer", expected.answer, actual.answer)?;
         self.agree(sql, "command tag", Answer::lines([expected.tag]), Answer::lines([actual.tag]))?;
         if failures.0 {
@@ -283,6 +286,21 @@ impl<'a> StoryPlayer<'a> {
             self.record.succeeded.push(sql.to_owned());
         }
         self.agree(sql, "log of triggers", comparable_log(sql, &expected.log), comparable_log(sql, &actual.log))
+    }
+
+    /// Whether the answers to a FOR KEY SHARE differ, and Quorate's is the row that PostgreSQL has committed last.
+    async fn has_locked_newest_row(
+        &self,
+        situation: &StatementContext<'_>,
+        expected: &Answer,
+        actual: &Answer,
+    ) -> bool {
+        let Some(query) = situation.serializable_key_share_query() else { return false };
+        if expected.difference(actual, &[]) != Some(DifferenceKind::Rows) {
+            return false;
+        }
+        let newest = self.observer.postgres.ask(query).await;
+        newest.difference(actual, &[]).is_none()
     }
 
     /// Whether PostgreSQL's error is of a deferrable key with SET DEFAULT, whose deferred check fails in Quorate too.

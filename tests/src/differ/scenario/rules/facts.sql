@@ -48,6 +48,8 @@ WITH rel AS (
     UNION ALL SELECT 'reversed columns of ' || rel, string_agg(name || ' ' || type || CASE WHEN attnotnull THEN ' NOT NULL' ELSE '' END, ', '
         ORDER BY attnum DESC) FROM col GROUP BY rel
     UNION ALL SELECT 'key of ' || rel, columns FROM key
+    UNION ALL SELECT 'total order of ' || name,
+        CASE WHEN (name, 'id') IN (TABLE key) THEN 'id' ELSE 'id, x::text COLLATE "C"' END FROM rel
     UNION ALL SELECT 'parent', rel FROM key WHERE columns = 'id' AND rel IN (SELECT name FROM rel WHERE relkind <> 'm')
     UNION ALL SELECT 'parent of ' || name, confrelid::regclass::text FROM pg_constraint JOIN rel ON rel.oid = conrelid
         WHERE contype = 'f' AND conparentid = 0
