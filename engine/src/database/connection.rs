@@ -53,6 +53,8 @@ pub(super) struct Connection {
     login: LoginFacts,
     /// The newest version of the catalog that is known to agree with `login`.
     login_version: AtomicU64,
+    /// The version of the cluster's defaults for sessions, from before the login.
+    defaults_version: u64,
     pub(super) watch: NestedCallDetector,
 }
 
@@ -112,6 +114,7 @@ impl Connection {
         copy: Option<Arc<CopyLease>>,
     ) -> Result<Connection> {
         let mut session = Session::new(gateway.clone(), params);
+        let defaults_version = gateway.cluster.session_defaults_version();
         let (login, version) = session.log_in().await?;
         Ok(Connection {
             watch: NestedCallDetector::new(&gateway, session.process_id(), session.cancel_handle()),
@@ -120,6 +123,7 @@ impl Connection {
             closed: closed.clone(),
             login,
             login_version: AtomicU64::new(version),
+            defaults_version,
             spare: parking_lot::Mutex::default(),
             inner: Arc::new(Mutex::new(Some(Box::new(ConnectionState {
                 session,
@@ -137,7 +141,7 @@ impl Connection {
     /// Whether it is known that a new session would start as this one did.
     pub(super) fn is_up_to_date(&self, gateway: &Gateway) -> bool {
         let newest = gateway.catalog.latest_version().max(gateway.client.last_broadcast_catalog_id().0);
-        self.login_version.load(Ordering::Relaxed) >= newest && !self.cancel.is_expelled()
+        self.login_version.load(Ordering::Relaxed) >= newest && !self.must_be_replaced(gateway)
     }
 
     /// Like `is_up_to_date`, but finds it out in the catalog.
@@ -149,7 +153,12 @@ impl Connection {
         };
         let Ok(view) = view else { return false };
         self.login_version.store(view.version(), Ordering::Relaxed);
-        !self.cancel.is_expelled() && LoginFacts::look_up(&view, params).as_ref() == Some(&self.login)
+        !self.must_be_replaced(gateway) && LoginFacts::look_up(&view, params).as_ref() == Some(&self.login)
+    }
+
+    /// Whether the session was told to end, or has older defaults than the cluster.
+    fn must_be_replaced(&self, gateway: &Gateway) -> bool {
+        self.cancel.is_expelled() || self.defaults_version != gateway.cluster.session_defaults_version()
     }
 
     /// Whether the closing of the handle has reached the connection. It takes no lock unless the session must end.

@@ -77,7 +77,12 @@ impl NodeInner {
 
     /// Takes the values from settings that have just been read from the cluster.
     pub(super) fn adopt_audit_settings(&self, stored: &ClusterSettingValues) {
-        *self.audit_settings.lock() = DEFINITIONS.map(|definition| stored.get(definition.name).copied().unwrap_or(0));
+        let values = DEFINITIONS.map(|definition| stored.get(definition.name).copied().unwrap_or(0));
+        let mut current = self.audit_settings.lock();
+        if *current != values {
+            *current = values;
+            self.note_changed_session_defaults();
+        }
     }
 
     /// The settings that differ from their defaults, with their values.

@@ -8,6 +8,7 @@ use crate::Isolation;
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::cluster::SettingStatus;
 use quorate_storage::Feature;
+use std::sync::atomic::Ordering;
 
 pub(super) const SETTING_NAME: &str = "default_transaction_isolation";
 const SETTING_DESCRIPTION: &str = "Isolation level of new sessions: serializable, repeatable read or read committed.";
@@ -23,6 +24,12 @@ pub(super) struct DefaultIsolationSetting {
     is_read: bool,
     /// The value that the node was started with, until it has been offered to the cluster.
     own: Option<u64>,
+}
+
+impl DefaultIsolationSetting {
+    fn effective_level(&self) -> &'static str {
+        show(self.stored.or(self.own))
+    }
 }
 
 /// The value to store for `text`. The default is stored too, so that no node's flag replaces it.
@@ -43,11 +50,12 @@ impl Node {
     /// Makes `level` the cluster's `default_transaction_isolation`, unless it has one. The new sessions of this node get it at once,
     /// and those of others within seconds, if the cluster has version 6.
     pub fn offer_default_isolation(&self, level: Isolation) {
-        self.inner.default_level.lock().own = Some(match level {
+        let own = match level {
             Isolation::Serializable => 0,
             Isolation::Snapshot => 1,
             Isolation::ReadCommitted => 2,
-        });
+        };
+        self.inner.update_default_level(|setting| setting.own = Some(own));
     }
 }
 
@@ -55,9 +63,25 @@ impl NodeInner {
     /// Takes the level, and the settings of the audit log, from settings that have just been read from the cluster.
     pub(super) fn adopt_session_defaults(&self, stored: &ClusterSettingValues) {
         self.adopt_audit_settings(stored);
-        let mut level = self.default_level.lock();
-        // The value is never removed, so a read without one may only be older.
-        (level.stored, level.is_read) = (stored.get(SETTING_NAME).copied().or(level.stored), true);
+        self.update_default_level(|setting| {
+            // The value is never removed, so a read without one may only be older.
+            setting.stored = stored.get(SETTING_NAME).copied().or(setting.stored);
+            setting.is_read = true;
+        });
+    }
+
+    fn update_default_level(&self, update: impl FnOnce(&mut DefaultIsolationSetting)) {
+        let mut setting = self.default_level.lock();
+        let before = setting.effective_level();
+        update(&mut setting);
+        if setting.effective_level() != before {
+            self.note_changed_session_defaults();
+        }
+    }
+
+    /// Makes the pools of embedded handles replace the sessions that have started so far.
+    pub(super) fn note_changed_session_defaults(&self) {
+        self.session_defaults_version.fetch_add(1, Ordering::Release);
     }
 
     /// The level of new sessions, unless it is the built-in one.
@@ -69,8 +93,7 @@ impl NodeInner {
     }
 
     fn effective_isolation_level(&self) -> &'static str {
-        let level = *self.default_level.lock();
-        show(level.stored.or(level.own))
+        self.default_level.lock().effective_level()
     }
 
     pub(super) fn isolation_setting_status(&self) -> SettingStatus {
@@ -90,7 +113,7 @@ impl NodeInner {
         };
         let offered = [(SETTING_NAME.to_owned(), own)].into();
         self.adopt_session_defaults(&self.offer_settings(&offered, |_| show(Some(own)).to_owned()).await?);
-        self.default_level.lock().own = None;
+        self.update_default_level(|setting| setting.own = None);
         let (own, stored) = (show(Some(own)), self.effective_isolation_level());
         if own != stored {
             tracing::warn!(

@@ -97,7 +97,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -152,6 +152,8 @@ pub(crate) struct NodeInner {
     default_level: Mutex<isolation::DefaultIsolationSetting>,
     /// The cluster's settings of the audit log, as last read. Held for one look or change.
     audit_settings: Mutex<audit::AuditSettingValues>,
+    /// Rises after each change of the two above.
+    session_defaults_version: AtomicU64,
     stranger: watch::Receiver<Option<health::warnings::ForeignClusterDial>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].

@@ -226,6 +226,10 @@ pub trait ClusterInfo: Send + Sync {
     fn audit_settings(&self) -> Vec<(&'static str, &'static str)> {
         Vec::new()
     }
+    /// A number that rises after the default isolation level or a setting of the audit log has changed.
+    fn session_defaults_version(&self) -> u64 {
+        0
+    }
     /// Records whether a listener of this node admits clients without a password.
     fn note_listener(&self, _trust: TrustPolicy) {}
     /// The conditions that need an operator.

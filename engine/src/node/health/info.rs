@@ -24,6 +24,7 @@ use quorate_txn::api::Reply;
 use quorate_txn::inspect::NodeTxnReport;
 
 use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 /// How long a node may take to acknowledge a request to cancel or to drain.
@@ -215,6 +216,10 @@ impl ClusterInfo for NodeInner {
 
     fn audit_settings(&self) -> Vec<(&'static str, &'static str)> {
         self.changed_audit_settings()
+    }
+
+    fn session_defaults_version(&self) -> u64 {
+        self.session_defaults_version.load(Ordering::Acquire)
     }
 
     fn note_listener(&self, trust: TrustPolicy) {

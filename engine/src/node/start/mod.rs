@@ -60,6 +60,7 @@ use quorate_txn::transaction::{Client, ClientSetup, TransactionObserver};
 use running::{NodeGuard, NodeTasks, RunningNode};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use storage::{CachedClusterInfo, NodeMetadataStore, OpenPurpose, storage_error};
@@ -516,6 +517,7 @@ async fn connect(
         passwords: Mutex::default(),
         default_level: Mutex::default(),
         audit_settings: Mutex::default(),
+        session_defaults_version: AtomicU64::default(),
         stranger: dispatch.stranger.subscribe(),
         locality: profile.locality,
         peers: profile.peers,

@@ -195,6 +195,25 @@ async fn pooled_sessions_follow_the_catalog() {
     first.kill().await;
 }
 
+#[tokio::test]
+async fn pooled_sessions_follow_the_cluster_settings() {
+    let node = Node::in_memory().start().await.unwrap();
+    let db = node.db();
+    assert_eq!(show(&db, "default_transaction_isolation").await, "serializable");
+    node.offer_default_isolation(quorate::Isolation::Snapshot);
+    assert_eq!(show(&db, "default_transaction_isolation").await, "repeatable read");
+    let pid = async || db.query_one::<i32>("SELECT pg_backend_pid()", ()).await.unwrap();
+    for (name, value) in [("default_transaction_isolation", "read committed"), ("log_statement", "ddl")] {
+        let set = async || db.execute("SELECT quorate.set_cluster_setting($1, $2)", (name, value)).await.unwrap();
+        set().await;
+        assert_eq!(show(&db, name).await, value);
+        let before = pid().await;
+        set().await;
+        assert_eq!(pid().await, before, "the same value costs no connection");
+    }
+    node.kill().await;
+}
+
 /// Collects the text of a log.
 #[derive(Clone, Default)]
 struct Log(Arc<Mutex<Vec<u8>>>);
