@@ -5,16 +5,13 @@
 
 pub use quorate_alloc::Allocator;
 
-use libmimalloc_sys::{mi_collect, mi_option_set_default, mi_option_t};
+use mimalloc::sys::{
+    mi_option_allow_thp, mi_option_arena_purge_min_size, mi_option_arena_purge_mult, mi_option_generic_collect,
+    mi_option_purge_delay, mi_option_set_default, mi_option_t,
+};
 use quorate::node::Process;
 use std::ffi::c_long;
 use std::time::Duration;
-
-// Options of mimalloc that the bindings do not name.
-const MI_OPTION_PURGE_DELAY: mi_option_t = 15;
-const MI_OPTION_COLLECT_INTERVAL: mi_option_t = 34;
-const MI_OPTION_ALLOW_THP: mi_option_t = 43;
-const MI_OPTION_MIN_PURGE_KIB: mi_option_t = 44;
 
 /// A node with a smaller budget never has huge pages: it could exceed the budget between two checks.
 const MIN_BUDGET_FOR_HUGE_PAGES: u64 = 2 << 30;
@@ -27,7 +24,7 @@ const BURST_PURGE_INTERVAL: Duration = Duration::from_millis(10);
 const IDLE_CHECKS_AND_CPU_TIME: (u32, Duration) = (5, Duration::from_millis(100));
 
 /// Sets options, unless the environment does. No other thread may run yet.
-#[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
+#[expect(unsafe_code, reason = "the defaults of mimalloc's options have no safe wrapper")]
 fn set_options(options: &[(mi_option_t, c_long)]) {
     for (option, value) in options {
         // SAFETY: options must not be set concurrently, and the process has one thread.
@@ -40,7 +37,11 @@ fn set_options(options: &[(mi_option_t, c_long)]) {
 pub fn tune_allocator() {
     const THP_PURGE_WHOLE_PAGES: c_long = 2;
     Process::count_heap_with(quorate_alloc::bytes_in_use);
-    set_options(&[(MI_OPTION_ALLOW_THP, THP_PURGE_WHOLE_PAGES), (MI_OPTION_PURGE_DELAY, 10_000)]);
+    set_options(&[
+        (mi_option_allow_thp, THP_PURGE_WHOLE_PAGES),
+        (mi_option_purge_delay, 10_000),
+        (mi_option_arena_purge_mult, 1),
+    ]);
 }
 
 /// Replaces the options of [`tune_allocator`] by those for nodes with a budget of memory, before any thread starts. The result
@@ -48,12 +49,16 @@ pub fn tune_allocator() {
 pub(crate) fn enforce_memory_budget(budget: u64) -> impl Future<Output = ()> {
     let is_roomy = budget >= MIN_BUDGET_FOR_HUGE_PAGES;
     if !is_roomy {
-        set_options(&[(MI_OPTION_MIN_PURGE_KIB, 64), (MI_OPTION_PURGE_DELAY, 10), (MI_OPTION_COLLECT_INTERVAL, 200)]);
+        set_options(&[
+            (mi_option_arena_purge_min_size, 64),
+            (mi_option_purge_delay, 10),
+            (mi_option_generic_collect, 200),
+        ]);
         // A purge that is already scheduled with the delay of `tune` would hold up all later ones.
         return_free_memory();
     } else if Process::current().is_some() {
         // The loop below returns memory sooner, at times when that costs nothing.
-        set_options(&[(MI_OPTION_MIN_PURGE_KIB, 64), (MI_OPTION_PURGE_DELAY, 600_000)]);
+        set_options(&[(mi_option_arena_purge_min_size, 64), (mi_option_purge_delay, 600_000)]);
     }
     allow_huge_pages(is_roomy);
     let follow_load = async move {
@@ -96,10 +101,8 @@ async fn return_memory_in_bursts(budget: u64) {
     }
 }
 
-#[expect(unsafe_code, reason = "the function has no safe wrapper")]
 fn return_free_memory() {
-    // SAFETY: it may be called on any thread at any time.
-    unsafe { mi_collect(true) }
+    mimalloc::collect(true);
 }
 
 /// Without this, Linux would merge the small pages that are left into huge ones again.

@@ -11,20 +11,12 @@ mod count;
 
 pub use count::bytes_in_use;
 
-use libmimalloc_sys::{mi_free, mi_malloc, mi_realloc, mi_zalloc};
 use mimalloc::MiMalloc;
 use std::alloc::{GlobalAlloc, Layout};
 
-/// The alignment that `malloc` gives to every block of at least this size.
-const NATURAL_ALIGNMENT: usize = 16;
-
-/// mimalloc. Its own binding asks for an aligned block every time, for which mimalloc often takes the next larger size.
+/// mimalloc, with the count of [`bytes_in_use`].
 #[derive(Debug)]
 pub struct Allocator;
-
-fn is_naturally_aligned(align: usize, size: usize) -> bool {
-    align <= NATURAL_ALIGNMENT && align <= size
-}
 
 /// Counts the new size of a block, unless its allocation has failed.
 #[inline]
@@ -36,48 +28,29 @@ fn record_if_allocated(block: *mut u8, from: usize, to: usize) -> *mut u8 {
 }
 
 #[expect(unsafe_code, reason = "an allocator is unsafe by nature")]
-// SAFETY: all blocks come from mimalloc, whose functions accept each other's. Its plain functions align as `malloc` does,
-// which is enough where `is_naturally_aligned` holds.
+// SAFETY: each call goes to `MiMalloc` with the same arguments, and returns its result.
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: see above.
-        let block = unsafe {
-            if is_naturally_aligned(layout.align(), layout.size()) {
-                mi_malloc(layout.size()).cast()
-            } else {
-                MiMalloc.alloc(layout)
-            }
-        };
+        // SAFETY: the caller's guarantees are passed on.
+        let block = unsafe { MiMalloc.alloc(layout) };
         record_if_allocated(block, 0, layout.size())
     }
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: see above.
-        let block = unsafe {
-            if is_naturally_aligned(layout.align(), layout.size()) {
-                mi_zalloc(layout.size()).cast()
-            } else {
-                MiMalloc.alloc_zeroed(layout)
-            }
-        };
+        // SAFETY: the caller's guarantees are passed on.
+        let block = unsafe { MiMalloc.alloc_zeroed(layout) };
         record_if_allocated(block, 0, layout.size())
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
         count::record_resize(layout.size(), 0);
-        // SAFETY: the caller got `block` from this allocator.
-        unsafe { mi_free(block.cast()) }
+        // SAFETY: the caller got `block` from this allocator, with `layout`.
+        unsafe { MiMalloc.dealloc(block, layout) }
     }
 
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         // SAFETY: the caller got `block` from this allocator, with `layout`.
-        let moved = unsafe {
-            if is_naturally_aligned(layout.align(), size) {
-                mi_realloc(block.cast(), size).cast()
-            } else {
-                MiMalloc.realloc(block, layout, size)
-            }
-        };
+        let moved = unsafe { MiMalloc.realloc(block, layout, size) };
         record_if_allocated(moved, layout.size(), size)
     }
 }
