@@ -152,7 +152,7 @@ pub(crate) struct NodeInner {
     default_level: Mutex<isolation::DefaultIsolationSetting>,
     /// The cluster's settings of the audit log, as last read. Held for one look or change.
     audit_settings: Mutex<audit::AuditSettingValues>,
-    /// Rises after each change of the two above.
+    /// Rises after each change of `default_level` or `audit_settings`.
     session_defaults_version: AtomicU64,
     stranger: watch::Receiver<Option<health::warnings::ForeignClusterDial>>,
     locality: Locality,

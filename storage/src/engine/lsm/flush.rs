@@ -27,9 +27,9 @@ impl LsmEngine {
         self.flush_sealed(&self.flushing.lock(), false)
     }
 
-    /// Like [`LsmEngine::flush`]. A caller waits for that of a persist, as by a close or after a snapshot, so it `may_divide`
-    /// its tables between two threads, and cuts a large memtable in halves for them. Others do not, since the halves may be
-    /// too small for the last level.
+    /// Like [`LsmEngine::flush`]. With `may_divide`, two threads write the tables, and a large memtable is cut in halves
+    /// for them. That suits a persist, for which a close or a snapshot waits. Other flushes leave the second core to
+    /// statements, and their halves might be too small for the last level.
     pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>, may_divide: bool) -> Result<bool, Error> {
         self.check_not_failed()?;
         let layers = self.layers();
