@@ -18,7 +18,7 @@ pub(super) const UNDONE_ACTION: &str =
 pub(super) const DEFERRED_DEFAULT: &str =
     "a deferred foreign key is checked at the commit also where SET DEFAULT has put the old key back";
 pub(super) const NEWEST_ROW_LOCKED: &str =
-    "at SERIALIZABLE, FOR KEY SHARE returns the newest version of its row, and PostgreSQL that of the snapshot";
+    "at SERIALIZABLE, FOR KEY SHARE moves on to the newest rows while all earlier answers hold there";
 pub(super) const NEW_ATTRIBUTE: &str = "a new attribute is NULL in old rows, which break a check in PostgreSQL too";
 pub(super) const BODY_READ_BY_PLANNER: &str = "PostgreSQL cannot plan a view that calls a function with a broken body";
 pub(super) const NOT_VALID: &str = "UNDO does not bring back a row that breaks a constraint which is NOT VALID";
@@ -48,10 +48,13 @@ impl StatementContext<'_> {
         !self.other.is_empty() && self.own.iter().any(|sql| sql.contains(level))
     }
 
-    /// The query without its lock, if it takes KEY SHARE at SERIALIZABLE beside another session.
-    pub fn serializable_key_share_query(&self) -> Option<&str> {
+    /// If the statement takes KEY SHARE at SERIALIZABLE beside another session: the earlier statements of its
+    /// transaction, and the statement without its lock.
+    pub fn serializable_key_share(&self) -> Option<(&[&str], &str)> {
         let (query, _) = self.sql.split_once(" FOR KEY SHARE")?;
-        (query.starts_with("SELECT * FROM ") && self.has_level("SERIALIZABLE")).then_some(query)
+        let (_, before) = self.own.split_last()?;
+        let begin = before.iter().rposition(|sql| sql.starts_with("BEGIN"))?;
+        self.has_level("SERIALIZABLE").then_some((&before[begin + 1..], query))
     }
 
     fn has_one_snapshot(&self) -> bool {
@@ -205,10 +208,15 @@ pub(super) fn aftermath(refusals: &Rules, difference: &Difference, story: &[Stri
     })
 }
 
-/// Whether the story has a statement for each of the forms in `a ; b`, in that order.
+/// Whether the story has a statement for each of the forms in `a ; b`, in that order. The form `BEGIN` stands for a
+/// transaction that is still open.
 fn has_statements(story: &[String], forms: &str) -> bool {
-    let mut rest = story.iter();
-    forms.split(" ; ").all(|form| rest.any(|sql| has_form(sql, form)))
+    let last_end = story.iter().rposition(|sql| sql == "COMMIT" || sql == "ROLLBACK").unwrap_or(0);
+    let mut rest = story.iter().enumerate();
+    forms.split(" ; ").all(|form| {
+        let first = if form == "BEGIN" { last_end } else { 0 };
+        rest.any(|(at, sql)| at >= first && has_form(sql, form))
+    })
 }
 
 /// Whether an error comes from a row's values, constraints, policies or triggers.
@@ -228,5 +236,13 @@ mod tests {
         assert!(has_statements(&story, "CREATE POLICY % USING ; SELECT"));
         assert!(!has_statements(&story, "CREATE POLICY % USING (%SELECT"));
         assert!(!has_statements(&story, "SELECT ; BEGIN"));
+    }
+
+    #[test]
+    fn a_cause_after_begin_lies_in_the_open_transaction() {
+        let story = ["BEGIN", "INSERT INTO t VALUES (1)", "COMMIT", "BEGIN", "SELECT 1"].map(str::to_owned);
+        assert!(has_statements(&story, "INSERT ; BEGIN ; SELECT"));
+        assert!(has_statements(&story[..2], "BEGIN ; INSERT"));
+        assert!(!has_statements(&story, "BEGIN ; INSERT"));
     }
 }

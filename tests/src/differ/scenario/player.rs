@@ -288,19 +288,28 @@ impl<'a> StoryPlayer<'a> {
         self.agree(sql, "log of triggers", comparable_log(sql, &expected.log), comparable_log(sql, &actual.log))
     }
 
-    /// Whether the answers to a FOR KEY SHARE differ, and Quorate's is the row that PostgreSQL has committed last.
+    /// Whether the answers to a FOR KEY SHARE differ, but PostgreSQL would give all of Quorate's answers to a transaction
+    /// that began now.
     async fn has_locked_newest_row(
         &self,
         situation: &StatementContext<'_>,
         expected: &Answer,
         actual: &Answer,
     ) -> bool {
-        let Some(query) = situation.serializable_key_share_query() else { return false };
+        let Some((earlier, query)) = situation.serializable_key_share() else { return false };
         if expected.difference(actual, &[]) != Some(DifferenceKind::Rows) {
             return false;
         }
-        let newest = self.observer.postgres.ask(query).await;
-        newest.difference(actual, &[]).is_none()
+        let recorded = earlier.iter().map(|sql| (*sql, self.record.expected.get(&((*sql).to_owned(), "answer"))));
+        let postgres = &self.observer.postgres;
+        postgres.ask("BEGIN READ ONLY").await;
+        let mut all_hold = true;
+        for (sql, given) in recorded.chain([(query, Some(actual))]) {
+            let newest = postgres.ask(sql).await;
+            all_hold &= given.is_some_and(|given| newest.difference(given, &[]).is_none());
+        }
+        postgres.ask("ROLLBACK").await;
+        all_hold
     }
 
     /// Whether PostgreSQL's error is of a deferrable key with SET DEFAULT, whose deferred check fails in Quorate too.
