@@ -137,15 +137,16 @@ fn a_closure_tells_nothing_that_was_never_committed() {
 }
 
 #[test]
-fn a_closure_is_run_again_if_a_statement_fails_for_a_row_that_was_never_committed() {
-    let quotient = beside_a_commit_that_never_is(async |db| {
-        let divide = async |tx: &Transaction| {
+fn a_closure_tells_nothing_that_was_never_committed_after_its_attempt_is_given_up() {
+    let told = beside_a_commit_that_never_is(async |db| {
+        let look = async |tx: &Transaction| {
             let b: i32 = tx.query_one("SELECT b FROM t WHERE a = 1 FOR UPDATE", ()).await?;
-            tx.query_one::<String>("SELECT (100 / ($1::int - 1))::text", (b,)).await
+            tx.batch("no statement").await.unwrap_err();
+            Err::<(), _>(Error::user(std::io::Error::other(format!("b is {b}"))))
         };
-        db.transaction(divide).await
+        Ok(db.transaction(look).await.unwrap_err().to_string())
     });
-    assert_eq!(quotient.unwrap(), "25");
+    assert_eq!(told.unwrap(), "b is 5");
 }
 
 #[test]
