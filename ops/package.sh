@@ -25,8 +25,9 @@ notices() {
   cargo tree --locked --package quorate-cli --edges normal,no-proc-macro --prefix none --format '{p} {l}' |
     sed '/^quorate/d; s/ (\*)$//' | LC_ALL=C sort -u | while read -r crate release licence; do
     printf '\n======== %s %s: %s\n\n' "$crate" "$release" "$licence"
-    for file in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$crate-${release#v}"/{LICEN[CS]E,COPYING,NOTICE}*; do
-      if [ -f "$file" ]; then cat "$file"; fi
+    # The notice of a bundled library, such as mimalloc, lies in that library's folder.
+    for file in "${CARGO_HOME:-$HOME/.cargo}"/registry/src/*/"$crate-${release#v}"/{,*/}{LICEN[CS]E,COPYING,NOTICE}*; do
+      if [[ -f $file && $file != */test_data/* ]]; then cat "$file"; fi
     done
   done
 }
