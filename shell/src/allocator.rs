@@ -33,13 +33,15 @@ fn set_options(options: &[(mi_option_t, c_long)]) {
 }
 
 /// Makes the allocator return memory in whole huge pages, and only after ten seconds: the system zeroes each page that it
-/// hands out again, and large statements allocate and free much memory repeatedly. Call it before any thread starts.
+/// hands out again, and large statements allocate and free much memory repeatedly. A block of 32 MiB or more
+/// still goes back at once. Call it before any thread starts.
 pub fn tune_allocator() {
     const THP_PURGE_WHOLE_PAGES: c_long = 2;
     Process::count_heap_with(quorate_alloc::bytes_in_use);
     set_options(&[
         (mi_option_allow_thp, THP_PURGE_WHOLE_PAGES),
         (mi_option_purge_delay, 10_000),
+        // mimalloc would multiply every delay by four.
         (mi_option_arena_purge_mult, 1),
     ]);
 }
@@ -54,8 +56,6 @@ pub(crate) fn enforce_memory_budget(budget: u64) -> impl Future<Output = ()> {
             (mi_option_purge_delay, 10),
             (mi_option_generic_collect, 200),
         ]);
-        // A purge that is already scheduled with the delay of `tune` would hold up all later ones.
-        return_free_memory();
     } else if Process::current().is_some() {
         // The loop below returns memory sooner, at times when that costs nothing.
         set_options(&[(mi_option_arena_purge_min_size, 64), (mi_option_purge_delay, 600_000)]);

@@ -6,7 +6,7 @@
 
 use super::{KeyBounds, SortedBlock};
 
-/// The number of heads from one fence to the next. They lie in two cache lines at most.
+/// The number of heads from one fence to the next. Such a group lies in two cache lines at most.
 const GROUP_HEADS: usize = 16;
 
 /// For each key of a block, the first bytes after the prefix that all of them share.
