@@ -275,7 +275,7 @@ impl<'a> StoryPlayer<'a> {
         if !failures.1 && self.open[session] && self.defers_set_default(session, &expected.answer).await? {
             return Err(StopReason::Explained(explained::DEFERRED_DEFAULT.to_owned()));
         }
-        if self.has_locked_newest_row(&situation, &expected.answer, &actual.answer).await {
+        if self.has_locked_newest_row(session, &situation, &expected.answer, &actual.answer).await {
             return Err(StopReason::Explained(explained::NEWEST_ROW_LOCKED.to_owned()));
         }
         self.agree(sql, "answer", expected.answer, actual.answer)?;
@@ -292,12 +292,18 @@ impl<'a> StoryPlayer<'a> {
     /// that began now.
     async fn has_locked_newest_row(
         &self,
+        session: usize,
         situation: &StatementContext<'_>,
         expected: &Answer,
         actual: &Answer,
     ) -> bool {
         let Some((earlier, query)) = situation.serializable_key_share() else { return false };
         if expected.difference(actual, &[]) != Some(DifferenceKind::Rows) {
+            return false;
+        }
+        // A row that PostgreSQL has skipped for its lock is another matter.
+        let in_snapshot = self.sessions[session].postgres.ask(query).await;
+        if in_snapshot.difference(expected, &[]).is_some() {
             return false;
         }
         let recorded = earlier.iter().map(|sql| (*sql, self.record.expected.get(&((*sql).to_owned(), "answer"))));
