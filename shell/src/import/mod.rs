@@ -3,7 +3,7 @@
 //! ```text
 //!   text ──► lex ──► dump ───────────► load ──► Connection
 //!                     ├─ schema, shadow └─ translate
-//!                     └─ value, types, spelling
+//!                     └─ value, types, text_format
 //! ```
 //! | file | job |
 //! |---|---|

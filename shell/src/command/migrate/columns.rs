@@ -1,6 +1,9 @@
 //! The columns of the source's tables, and where among their values one may hide that Quorate treats otherwise.
 //!
 //! This file only says where to look. The verdict comes from trying the rows (`samples`) or comparing them (`compare`).
+//!
+//! A row is unusual if it has an extreme time or number, a deeply nested document or a long key, a non-ASCII letter
+//! that a check or an index computes with, or a value of a type that is not known to be the same on both sides.
 
 use super::source::SourceSession;
 use super::sql::{self, PUBLISHABLE_CONDITION, RelationName, USER_RELATIONS_SQL, quote_identifier};

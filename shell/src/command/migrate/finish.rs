@@ -4,6 +4,20 @@
 //!   source   lock out writers ─► marker ─► differences ───────────────► compare at the locks' snapshot ─► unlock
 //!   target                       applied ─► disable, sequences, way back ─► RELEASE ─► compare at the release's ID
 //! ```
+//!
+//! 1. The command looks for tables, sequences, columns and large objects that would be left behind, and that the
+//!    report did not list.
+//! 2. It locks the source's tables against writes, and stops if a session or a prepared transaction still writes.
+//! 3. It commits a marker at the source. Its arrival proves that all earlier commits have arrived, even asynchronous
+//!    ones.
+//! 4. It checks that the schema, roles and settings have not changed. It ignores the ways to stop writers: `NOLOGIN`,
+//!    connection limits, privileges on the database, and `default_transaction_read_only`.
+//! 5. It compares generated columns and those of the less common types, and asks about case, order and stems again.
+//! 6. It disables the subscription and sets the sequences. It adds what would have interfered with replication:
+//!    `NOT VALID` constraints, and the states of triggers such as `ENABLE ALWAYS`. Then it releases the writers.
+//! 7. It refreshes materialized views, and compares each table by its count and a sum of the SHA-256 hashes of its
+//!    rows. The hashes leave out the columns whose differences the user has accepted.
+//!
 //! Until the release is stored, another run starts over. After it, another run only compares and removes.
 
 use super::super::CommandContext;

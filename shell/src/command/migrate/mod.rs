@@ -1,8 +1,8 @@
 //! `quorate migrate`: moves a database of PostgreSQL while it runs.
 //!
 //! ```text
-//!   plan     checks of both sides; roles and pg_dump's schema (roles, namesakes, dump), tried in memory (trial, refusals)
-//!            with rows (samples); questions that both sides must answer alike (answers) ─► report
+//!   plan     checks of both sides; roles and pg_dump's schema (roles, role_clashes, dump), tried in memory
+//!            (trial, refusals) with rows (samples); questions for both sides (text_semantics) ─► report
 //!   start    roles and schema in one transaction ─► publication ─► subscription ─► progress, until it has caught up
 //!   finish   lock out the writers ─► wait for a marker ─► differences ─► sequences, way back ─► RELEASE ─► compare ─► remove
 //!   remove   subscription ─► slot ─► publication ─► state

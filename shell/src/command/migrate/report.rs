@@ -1,4 +1,34 @@
 //! The list of all that stands in the way of a move, or will not carry over.
+//!
+//! A finding has one of three levels. A blocker prevents the move:
+//!
+//! - The source's `wal_level` is not `logical`, it lacks free slots or WAL senders, or it is a standby.
+//! - The role at the source lacks a privilege, or row security would hide rows from it.
+//! - `pg_dump` is missing or too old.
+//! - A table has no replica identity, or its identity contains a generated column.
+//! - A row is too large, or would make the copy fail for another reason.
+//! - A `HASH` partition key has a type that Quorate hashes differently.
+//! - A partition and its parent have owners of whom neither has the other's privileges.
+//! - Quorate rejects a statement that restricts access: a `REVOKE ... FROM PUBLIC`, a restrictive policy, or an owner.
+//! - A policy or a view mentions, in a string literal, a role that has to be renamed.
+//! - The target database is not empty, or its cluster has not finished an upgrade that the move needs.
+//!
+//! A loss needs `--accept-losses`:
+//!
+//! - Quorate rejects a statement of the schema, or the body of a routine.
+//! - The source has unlogged tables with rows, foreign tables, large objects, publications or subscriptions.
+//! - A password is hashed with MD5, or cannot be read.
+//! - The target database exists, and sorts text differently from the source.
+//! - The source has the encoding `SQL_ASCII`, or uses `money` in a locale that does not have two decimal places.
+//! - A row is too large in its text form, or a table appears to be too large for the target's memory.
+//! - A role has to be renamed.
+//! - A column would have other values at the target, or its text would be stemmed, case-converted or sorted otherwise.
+//!
+//! A note prevents nothing:
+//!
+//! - The source has materialized views, triggers that are enabled as `REPLICA` or `ALWAYS`, or prepared transactions.
+//! - A server setting has another default at the target, or a role needs a review.
+//! - The target may have too little disk space, or something would stall the way back.
 
 use super::super::units::pluralize;
 use crate::exit::Failure;

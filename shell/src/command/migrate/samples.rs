@@ -2,6 +2,9 @@
 //!
 //! A table gives its first rows, and all that have an unusual value (`columns`). It gives every row if the target would
 //! compute a column or choose a partition by the rules of a language. Rows go in batches that are rolled back.
+//!
+//! Each batch is checked on its own. So two keys that are distinct at the source but equal at the target are missed if
+//! they are in different batches. The report still lists their column, because its case mapping differs.
 
 use super::super::CommandContext;
 use super::super::units::pluralize;

@@ -1,5 +1,12 @@
 //! Asks both sides about case mapping, the order of text and stems, and finds the columns that a different answer concerns.
 //!
+//! - Case mapping: both sides convert every letter in every collation. Whole columns are then searched for the letters
+//!   that differ. A difference in an ASCII letter is reported without a search.
+//! - Order: both sides sort the first values of each column.
+//! - Stems: both sides stem words that have changed between releases of Snowball, in each language that a `tsvector`
+//!   column or an index names. A column that names none is checked in the default language, and in any that its stems
+//!   reveal.
+//!
 //! Invariant: no answer of either side is assumed, and no value of a row is shown.
 
 use super::super::CommandContext;
