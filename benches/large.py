@@ -10,6 +10,9 @@
     memory   a node with `--max-memory 256MiB` must keep to it under TPC-C
     steady   5,000 updates a second of 100 rows for some minutes; memory, disk and the time of a scan should stay flat
 
+COPY loads rising keys into a table that has only its primary key. Quorate's DELETE also removes the index entries, which PostgreSQL leaves
+to its vacuum. After the UPDATE, the next statement shares the processors with the compactions that are left.
+
 PostgreSQL has 1 GB of shared_buffers, and Quorate 1 GiB of cache. Needs what postgres.py needs, and pgbench.
 """
 

@@ -5,7 +5,8 @@
 
 Rows have 250 bytes, a random primary key and two indexes, one of them unique. Each phase prints its time, the CPU time and the written
 bytes of all nodes, and the greatest resident size and directory among them. The run fails if a row differs, or if a node has taken
-a quarter more than its MEMORY, which is in MiB.
+a quarter more than its MEMORY, which is in MiB. The work for a row grows with the table, because more checks of unique keys must read
+the files.
 """
 
 import base64

@@ -16,6 +16,9 @@ The peer is one durable PostgreSQL, or a primary with two synchronous standbys (
 stay up, so that their caches stay warm. They take turns, so that a machine whose speed changes within the hour changes both.
 --runs counts the pairs of turns. --ramp is the warm-up before a server's first turn, in seconds; later turns have a fifth of it.
 Each rate is followed by the CPU time of all of a system's servers within its turns, for each new order, transaction or login.
+For TPC-C, that time includes the other transactions that accompany a new order. Background work counts only if it falls within the
+system's own turn, and short turns say little about checkpoints, vacuum and compaction. The rate of logins includes the client's hashing
+of the password, so their CPU time says more about the servers.
 
 With --against, another binary of Quorate, such as the last release, is the peer in single, repl and points. These rows then warm up
 only once. Many short turns steady their CPU time: --seconds 2 --runs 31.

@@ -1,4 +1,10 @@
-"""The figures of clusters under faults, overload and change, and of replication and backups. They have no peer."""
+"""The figures of clusters under faults, overload and change, and of replication and backups. They have no peer.
+
+For a cut link, the figures are those of the node whose clients fare worst, and otherwise those of the two sound nodes. The rate afterwards
+is taken over 8 s, beginning 15 s after a cut or 20 s after another fault. Failed transactions are counted from the fault on. The reports
+of a sick node under full load are from a run of their own, with 48 clients. A p99 during splits and moves covers only 4 s, so it is rough.
+The figures of an idle cluster are the greatest of any node. A subscription's lag is sampled every 2 s, to a tenth of a second.
+"""
 
 from figures import Speed, digits, duration, table
 from results import Results, turn_ratios

@@ -1,4 +1,9 @@
-"""The rule for ties, and the form of numbers and tables."""
+"""The rule for ties, and the form of numbers and tables.
+
+A speed is the median of the turns' ratios, so it can differ from the ratio of the two systems' medians. A tie with a wide spread does not
+show that the systems are equal. Of two equal systems, one wins all of three turns in one run out of four, and all of seven in one
+out of 64.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

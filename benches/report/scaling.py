@@ -1,4 +1,13 @@
-"""The figures on scaling: of real processes on one machine, and of the simulator."""
+"""The figures on scaling: of real processes on one machine, and of the simulator.
+
+The tables of real processes have a twentieth of their full size, and about a tenth of the new orders take stock from another warehouse.
+Ranges count as placed once none has moved for 25 s; after three minutes the benchmark measures anyway, and counts the later moves. The
+sizes are measured minutes apart. On three nodes every node has a replica of every range, from which it can answer reads.
+
+The simulator's prices were fitted to real processes on shared cores. They leave out that a message or an fsync costs more when more
+processes share the cores. Its clients run slowly until the ranges are placed, so the placement has fewer transactions to go by than
+under full load. Linear growth would give every node the capacity that it has in the smallest cluster.
+"""
 
 from typing import Any
 

@@ -4,7 +4,8 @@ The queries are glosses that the table does not hold. They are sent in binary to
 median of several turns, which the systems take alternately after one that warms up. Every answer is checked against NumPy's.
 
 PostgreSQL is set up for its best: the vectors lie inline in a frozen table that fits its buffers, and JIT is off. An exact scan runs
-once with one process, and once with as many as there are cores. The peer's turns are those of the faster of the two.
+once with one process, and once with as many as there are cores. The peer's turns are those of the faster of the two. With the filter
+it is held to one process, and might be faster with more.
 indexed.py has the parts with an index.
 """
 

@@ -1,7 +1,9 @@
 """The parts with an index. Both systems get the same statements, with the default options of hnsw, and are made to use the index.
 
 The effort of a search is raised by hnsw.ef_search. The time at a recall of 0.95 is interpolated between the efforts around it, or is that
-of an effort with a higher recall, if that is less. With the filter pgvector scans iteratively, or it would lose rows.
+of an effort with a higher recall, if that is less. With the filter pgvector scans iteratively, or it would lose rows. A system that
+exceeds the recall even at the lowest effort is timed for a better answer. The table in which rows are replaced holds two thirds of
+the vectors.
 """
 
 from collections.abc import Callable, Sequence
