@@ -1,8 +1,8 @@
 //! Backup copies of the files that opening may truncate, kept until the truncation is known to be right.
 //!
 //! ```text
-//!   keep_tails ─► fjall cuts a journal, raft-engine its newest file, where a batch is broken ─► engine and log agree?
-//!     copies                                                        yes: forget the copies     no: put them back
+//!   SavedFiles::copy ─► fjall cuts a journal, raft-engine its newest file, at a broken batch ─► engine and log agree?
+//!                                                                   yes: discard the copies    no: put them back
 //! ```
 //! After a crash the truncation removes only the batch that was being written. But a damaged byte looks the same to
 //! both libraries, and the batches after it were complete. Only comparing engine and log reveals that, and by then the

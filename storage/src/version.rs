@@ -12,8 +12,8 @@
 //!   4         0.3.0 and later       TaggedDescriptors, NamedLocks, Passwords, Changes, Backups, BatchedReads,
 //!                                   ColumnScans, Statistics, LogPositions, Merges, Monitoring, Repair, Sleep
 //!   5         0.4.0 and later       ResolvedNames, DerivedLinks, Reliance, ExactKeys, Bursts, DigestIndex,
-//!                                   Priorities, Demand, Visits, MemoryUse, ImagePosition, SchemaAdditions, Replication,
-//!                                   CheckedTopN
+//!                                   Priorities, Demand, Visits, MemoryUse, SnapshotPosition, SchemaAdditions,
+//!                                   Replication, CheckedTopN
 //!   6         0.5.0 and later       LockRules, DefaultIsolation, ReservedSpans, BoundedGets, LargeValues,
 //!                                   OperationRecords, NewerSchemas, Health, ReclaimedLocks, LoadReports, Gaps, LocalCopies,
 //!                                   StorageIds, SharedSecret, StatisticsObjects, RowStamps, Progress
