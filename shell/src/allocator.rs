@@ -2,6 +2,9 @@
 //!
 //! Huge pages make a busy process faster, but each stays resident while any part of it is in use. That can double the
 //! resident size. So a node has them only while it is busy and far from its budget.
+//!
+//! A node returns its free memory when it has been idle for ten seconds, or uses three quarters of its budget. With a
+//! budget below `MIN_BUDGET_FOR_HUGE_PAGES`, it returns free memory at once.
 
 pub use quorate_alloc::Allocator;
 

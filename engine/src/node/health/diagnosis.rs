@@ -8,6 +8,9 @@
 //! A node is compared with the median of the others. So only a minority can be sick, and nothing is found while all are slow.
 //! A node that gives no report is not examined: it is down, which elections deal with.
 //!
+//! A disk is judged only by the writes to the Raft log, so a slow one is found only while rows are written. A link that
+//! loses some of its packets is ignored until the answers over it are late by [`SEVERE_REPLY_DELAY`].
+//!
 //! A link is cut if both of its ends say so. The end with more cut links is blamed, or both if they have equally many.
 //! Otherwise one node that reaches few others would drive all leaders to those few.
 //!

@@ -13,6 +13,12 @@
 //! knows a newer position stops before its own log is overwritten. Nodes also greet every second, because two followers
 //! exchange no envelopes.
 //!
+//! The comparison misses a rollback in these cases:
+//!
+//! - All nodes are rolled back to the same moment. The cluster then continues from there.
+//! - A peer was killed within about a second of seeing the later position, before it had stored that position.
+//! - A virtual machine is resumed with its memory. The node does not start, so it may vote before a peer greets it.
+//!
 //! Invariant: the timer only ends a wait. A node counts as having forgotten only by a position that it once sent, never by
 //! silence.
 //! Invariant: a node believes only peers that have lost nothing themselves. A clone of the cluster remembers boots that the

@@ -12,6 +12,9 @@
 //! majority of the old members and overwrite the recovered data. The counters of ids jump, because the lost nodes may
 //! have used values that no survivor knows. The ids of an epoch's new nodes begin at a million times the epoch, which
 //! tells a joining node its epoch.
+//!
+//! The recovery is refused if no directory has a replica of the catalog that can be read. A damaged file of the
+//! recovered node stays, and is still reported, until other nodes have joined and its replicas have been replaced.
 
 use super::rejoin::{RejoinRecord, RejoinStage};
 use crate::backup::successor_of;

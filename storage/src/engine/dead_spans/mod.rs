@@ -9,6 +9,9 @@
 //! they are: lookups, guards, snapshots and the search for changes need the tombstones. Moving them elsewhere would leave a
 //! marker for each, and a queue would need a compaction every few thousand rows.
 //!
+//! A scan at an older ID cannot skip a span that has later deletions. At worst, it steps through about twice as many
+//! tombstones as the node has deleted rows since that ID.
+//!
 //! The writer maintains the spans with each batch, so every replica has them, whether or not it was ever read. An engine on
 //! disk stores them with each flush. They are not replicated, and losing one costs only time.
 //!

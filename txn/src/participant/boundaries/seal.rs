@@ -8,6 +8,8 @@
 //! it eventually, and inherits floors that are high enough. Every leader of a sealed range offers it, and serves
 //! nothing else. Its keys are unavailable from the seal to the absorption.
 //!
+//! A range is small if its content with old versions fits into `MAX_CONTENT_BYTES` and into a quarter of `range_size`.
+//!
 //! Invariant: a sealed range has no intents, and no floor of collection above that of its left neighbour.
 
 use super::pins::PinnedBoundaries;
