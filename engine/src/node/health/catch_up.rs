@@ -3,6 +3,12 @@
 //! A node serves long before that, through the replicas of others. The check begins with the first question and ends with the
 //! first yes: a node that falls behind later, as under load, must not leave its load balancer for that.
 //!
+//! The node has caught up when all of these hold, in every range that has a majority of members that are not dead:
+//!
+//! - If the node has a voter in the range, the leader confirms that it is up to date.
+//! - The range lists no voter that the node has lost together with its directory.
+//! - If the range has too few voters, one of them is on this node.
+//!
 //! The verdict is about this node alone. If it depended on the health of others, one lost node would keep all restarted ones
 //! from their clients.
 
