@@ -3,6 +3,13 @@
 //! Both are logs that only grow, so a savepoint is a pair of lengths. SET CONSTRAINTS ... IMMEDIATE removes no check: it
 //! settles those before it, and they are open again if it is rolled back.
 //!
+//! Pending checks differ from PostgreSQL's in these ways:
+//!
+//! - Only those of foreign keys block DDL on their table, and none blocks a change of its owner.
+//! - A row whose foreign key is NULL queues no check.
+//! - A row that is updated again keeps the position of its first check in the queue.
+//! - If two new rows have the same key, the check of the row that was written first fails.
+//!
 //! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
 
 use crate::dml::events::{all_checks_pass, verify};

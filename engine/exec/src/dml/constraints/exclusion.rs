@@ -9,6 +9,10 @@
 //! because each has read the place of the other's, and the commit validates these reads at every isolation level.
 //! The locks only make the later writer wait and see the earlier one's entry, instead of failing at its commit.
 //!
+//! A window reaches up to 16 times the length of the longer interval. At SERIALIZABLE, two writers within that distance
+//! can conflict although their rows do not clash. A bulk write locks its whole group instead of extents. A write counts
+//! as bulk if its statement has 64 rows or more, or if its transaction has already written 256 rows of the group.
+//!
 //! Invariant: if two rows clash, the entry of each lies in a window of the other.
 //! Invariant: if an entry makes the reads for another invalid at READ COMMITTED, their writers take conflicting locks.
 //! That includes a writer that deletes.

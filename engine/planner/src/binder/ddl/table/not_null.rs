@@ -1,5 +1,8 @@
 //! `[CONSTRAINT name] NOT NULL column [NOT VALID]`, and the actions that name such a constraint. `catalog/table/not_null.rs` has the
 //! stored forms.
+//!
+//! An unnamed constraint answers to a name made of the current names of its table and column. DROP CONSTRAINT IF EXISTS
+//! ignores such implicit names, because migrations for PostgreSQL 15 often use them for a temporary CHECK.
 
 use crate::binder::Binder;
 use crate::binder::scope::ident;
