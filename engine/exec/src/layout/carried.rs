@@ -1,6 +1,10 @@
 //! Finds the columns that a change only *carries*: it takes them from the old row to the new one, or drops them, and nothing looks at
 //! them on the way. Their large values are not fetched; rows hold [`UNREAD_LARGE_VALUE`](quorate_types::row::UNREAD_LARGE_VALUE) in their place.
 //!
+//! An update reads the large values that a check, a policy, a unique or exclusion constraint, or a changed index
+//! depends on. A delete reads those that an index depends on. A write reads all values of its row if it fires a
+//! trigger, meets a check option or a policy with a subquery, or is an ON CONFLICT DO UPDATE with a subquery.
+//!
 //! Invariant: a row with a carried column keeps its key and its partition, and no trigger sees it.
 //! Invariant: an index that depends on a carried column keeps its entries.
 

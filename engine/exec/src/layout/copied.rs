@@ -13,6 +13,9 @@
 //!
 //! A column that the stored row lacks stays absent, so it still means its default. The values of dropped columns are left behind.
 //!
+//! An UPDATE decodes whole rows if it has a join or a subquery, fires a trigger, sets the primary key or the partition
+//! key, or may touch several partitions.
+//!
 //! Invariant: no index, constraint, policy, trigger or expression of the statement reads a column that is not decoded.
 
 use super::TableLayout;

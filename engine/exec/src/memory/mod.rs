@@ -14,6 +14,9 @@
 //! `hold.rs` charges single values that outlast an expression. `gauge.rs` measures one operator for EXPLAIN ANALYZE.
 //! `transit.rs` charges the input and output of clients, which has no free step and can wait for memory.
 //!
+//! The account leaves out the rows that an embedding program has received, the rows that a long scan has fetched in
+//! advance, and the node's plan cache, which has a limit of its own.
+//!
 //! Invariant: an operator whose state grows with its input has a reservation for it.
 
 mod gauge;

@@ -56,7 +56,7 @@ impl RemovedParentKey {
 }
 
 impl Cascade {
-    /// Like `EventWork::size`.
+    /// Like `EventAction::size`.
     pub(crate) fn size(&self) -> (&[Value], usize) {
         (&self.key.old, self.key.new.iter().flatten().map(Value::size).sum::<usize>() + LIST_ROW_OVERHEAD)
     }

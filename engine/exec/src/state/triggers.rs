@@ -83,7 +83,7 @@ impl QueuedTrigger {
         Some((self.firing.trigger().id, self.firing.trigger().deferral?))
     }
 
-    /// Like `EventWork::size`.
+    /// Like `EventAction::size`.
     pub(crate) fn size(&self) -> (&[Value], usize) {
         (&self.rows, 0)
     }

@@ -9,6 +9,14 @@
 //!
 //! [`OptimizerRule::PointPlan`](super::choices::OptimizerRule::PointPlan) is decided on the finished plan, so that it also holds for the copy of a
 //! plan for one partition (`narrow.rs`).
+//!
+//! These statements have no plan for one key:
+//!
+//! - those with a subquery, ON CONFLICT, SKIP LOCKED or OFFSET, and an UPDATE of the primary key;
+//! - those that call a routine, or a built-in function that consults the catalog or the cluster;
+//! - writes that meet a trigger, a policy or a check option, or that name a partition directly;
+//! - writes to a table with an inverted or vector index, a deferrable constraint or an exclusion constraint;
+//! - writes that may remove a referenced key, or whose foreign key is not checked by one read of a primary key.
 
 use super::{DomainValueRule, Expr, ForeignKeyLink, Node, NodeKind, Plan, PlanBody, Scan, SessionFn, WriteRules};
 use crate::catalog::Index;

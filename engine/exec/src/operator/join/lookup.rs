@@ -1,9 +1,9 @@
 //! Join with rows found by keys made from the left rows, a batch of keys at a time.
 //!
 //! ```text
-//!   a whole unique key   get_part    one request for each range
-//!   a part of a key      scan_many   likewise; a key with more matches than a page holds continues alone
-//!   a secondary index    then one get_part for the rows of all keys
+//!   a whole unique key   get_many_partial   one request for each range
+//!   a part of a key      scan_many          likewise; a key with more matches than a page holds continues alone
+//!   a secondary index    then one get_many_partial for the rows of all keys
 //! ```
 //! Batches begin at the number of rows that a LIMIT above expects, and double. After many of them the join may hash its table
 //! (`adaptive.rs`).

@@ -1,15 +1,15 @@
 //! Scans: the rows of a table, read through one of its indexes.
 //!
 //! ```text
-//!   point, primary      get                       one request; a plain call in a plan for one key (single.rs)
-//!   points              get_part                  one request per range (points.rs)
-//!   a subquery's point  get_part                  for many outer rows at once (correlated.rs)
-//!   spans, primary      scan                      page by page; long ones at the leaseholders (pushdown.rs, projected.rs)
-//!   many spans          scan_many                 one request per range (spans.rs)
-//!   groups              scan, and jump            only the first rows of each (skip.rs)
-//!   secondary           scan, then get_part       unless the entry holds all that is needed; plain calls if they can be (fetch.rs)
-//!   search              scans, then get_part      the rows that inverted indexes list (inverted.rs)
-//!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
+//!   point, primary      get_row                 one request; a plain call in a plan for one key (single.rs)
+//!   points              get_rows                one request per range (points.rs)
+//!   a subquery's point  get_rows                for many outer rows at once (correlated.rs)
+//!   spans, primary      scan                    in pages; long ones at the leaseholders (pushdown.rs, projected.rs)
+//!   many spans          scan_many               one request per range (spans.rs)
+//!   groups              scan, and jump          only the first rows of each (skip.rs)
+//!   secondary           scan, then get_rows     unless the entry holds all that is needed; by plain calls in fetch.rs
+//!   search              scans, then get_rows    the rows that inverted indexes list (inverted.rs)
+//!   nearest             cells, then their rows  the rows that a vector index names (nearest.rs, a separate operator)
 //! ```
 //! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
 //! uses are not parsed, or not fetched (program/uses.rs, prefilter.rs). A short result may stay undecoded for the client (undecoded.rs).
