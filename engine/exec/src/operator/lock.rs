@@ -12,6 +12,10 @@
 //! The reads of SKIP LOCKED do not keep S from moving. The input runs again for the first row that has changed; later ones are
 //! skipped as if they were still locked, since busy workers would otherwise never get ahead of each other.
 //!
+//! As in PostgreSQL, the rows that OFFSET skips stay locked, and so do rows that no longer match after a wait. A
+//! recheck fails with 40001 if the row has moved to another partition, unless SKIP LOCKED skips it. It takes a delete
+//! and an insert of the same key by one transaction for an update.
+//!
 //! Invariant: a row that comes out was computed from the values that its stored rows have under their locks.
 
 use super::recheck::{find_moved_rows, recheck, refresh_row_values};

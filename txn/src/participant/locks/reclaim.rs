@@ -18,6 +18,10 @@
 //! A release needs no entry if the holder's gateway has ended the attempt. Locks that a leader has only from a detached vote are not
 //! live in its GRANTS, since it frees them with that vote while their transaction may go on.
 //!
+//! A claim is refused if the range has been merged since the loss, or if the evidence has outgrown its limit. The
+//! evidence that survives a hand-over or a split is smaller than a leader's own: it covers about 6,000 keys instead of
+//! 50,000.
+//!
 //! Invariant: a grant whose locks this leader has taken away is not live in GRANTS.
 //! Invariant: one entry at a time rewrites GRANTS.
 

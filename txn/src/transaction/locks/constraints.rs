@@ -6,6 +6,9 @@
 //!   stricter, run again       takes them, so that it waits for such a holder
 //!   any, with very many       takes no more, since a load would need memory for each row
 //! ```
+//!
+//! A row counts as being written as soon as it is locked. The exception is a row that a SELECT at READ COMMITTED has
+//! locked, as long as its range has not changed its leader since.
 
 use super::TxnLocks;
 use crate::api::{LockClass, LockExtent, LockMode, LockOptions, LockRetention, LockWait};
