@@ -12,6 +12,9 @@
 //! nearly the same as on a plain table. A copy is made when it is first needed, from an outline of the plan without the inputs of
 //! its Appends. A copy for a partition that has partitions may be narrowed again.
 //!
+//! Some statements keep the whole plan: MERGE, the queries of cursors, and those that assign to the partition key, fire
+//! BEFORE row triggers, check a policy or view with a subquery, or change rows inside WITH.
+//!
 //! Invariant: a copy gives the same result as its plan, for the values that select it.
 
 use super::analysis::implication::{ConstantOrigin, normalize_value};

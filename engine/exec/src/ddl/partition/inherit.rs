@@ -1,4 +1,7 @@
 //! A partition gets the indexes, checks and foreign keys of its parent: it adopts an equal one of its own, or builds one.
+//!
+//! An index is adopted even if its columns are sorted in other directions. A key is adopted only if it has the same
+//! DEFERRABLE options as the parent's.
 
 use super::super::writer::CatalogWriter;
 use super::indexes_mut;

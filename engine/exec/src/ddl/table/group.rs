@@ -1,4 +1,7 @@
 //! Puts tables into their [groups](quorate_planner::catalog::TableGroup): a new one by its schema, a partition by its bounds.
+//!
+//! A table keeps its group when it is truncated, rewritten, detached or moved to another schema. A temporary table has
+//! none. A restored table joins the group that its definition implies in the target database.
 
 use crate::catalog::rows_span;
 use crate::ddl::backfill::build::renew_index_ids;
