@@ -8,6 +8,11 @@
 //! The Apply or the join above gets the same rows in each case. So the check for one row, the NULLs of IN and the guards stay
 //! where they are. A pass also meets rows that no outer row asks for; if it fails, the plan for one row decides.
 //!
+//! A subquery also runs for each row if it reads a system table or a table without statistics, or if it is nested in
+//! another that runs for each row or value. It gets no pass if the outer rows are locked or come from a volatile
+//! function, since a pass reads them ahead. Nor does it get one where LIMIT or EXISTS could stop a set-returning
+//! function or a WITH query before its end.
+//!
 //! Invariant: a subquery that locks, is volatile or calls a routine runs for each row.
 
 use super::dependent::{Decorrelation, can_push_through};
