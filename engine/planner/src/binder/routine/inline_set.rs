@@ -7,6 +7,10 @@
 //! The calls are replaced in the finished tree, and each body has a binder of its own. So the body is bound as the call would bind
 //! it: on the search path of the session, with the rights and policies of the current role, also below a view. Stored SQL and FOR
 //! UPDATE know the function only. The conditions are PostgreSQL's; a body that does not bind is left to the call, which reports it.
+//!
+//! A call also stays a call if it has WITH ORDINALITY, is recursive, or is part of CREATE TABLE AS or a materialized
+//! view. So does one whose arguments have a subquery or a volatile function, or refer to other tables of a join while
+//! the body has a WITH clause.
 
 use super::super::{BindContext, Binder, view};
 use super::variables::VisibleVariables;
