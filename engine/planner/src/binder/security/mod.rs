@@ -9,6 +9,10 @@
 //! Policies are applied to the finished tree, so no way to name a table can miss them. The reader of a table below a view is
 //! the owner of the view.
 //!
+//! A policy with a subquery on its own table is an infinite recursion (42P17) only if that table's SELECT policies read
+//! a relation. PostgreSQL reports one if they contain any subquery. A MERGE without a DELETE action does not bind the
+//! DELETE policies at all, whereas PostgreSQL fails if one of them is recursive.
+//!
 //! Invariant: the plan notes each table with row security in its `RequiredPrivileges`, which refuse it to a role with other policies.
 
 mod barrier;
