@@ -2,6 +2,12 @@
 //!
 //! A bare name is found if the database has the extension, whether or not its schema is on the search path. So stored
 //! SQL needs no name references for these names. A new text needs USAGE on that schema, however it spells them.
+//!
+//! Comparisons, subscripts and built-in functions on a `citext` need no USAGE.
+//!
+//! Only a superuser can create a function with the signature of an extension's in that schema, by CREATE OR REPLACE.
+//! The new function only hides the built-in one: stored SQL keeps calling the original. It survives DROP EXTENSION, and
+//! cannot be loaded from a dump.
 
 use crate::binder::Binder;
 use crate::binder::expr::functions;
