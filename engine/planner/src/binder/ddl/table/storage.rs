@@ -142,7 +142,7 @@ impl Binder<'_> {
         given: &ViewOptions,
         method: &str,
     ) -> Result<StorageOptions> {
-        // Long values are not stored apart, so there is no table that `toast.` could mean.
+        // Large values have no table of their own, so there is none that `toast.` could mean.
         for (name, value) in given.iter().filter(|(name, _)| name != "oids" && !name.starts_with("toast.")) {
             let (value, described) = (value.as_deref().unwrap_or("true").trim(), lookup_storage_option(name));
             if name == "vacuum_max_eager_freeze_failure_rate" {
