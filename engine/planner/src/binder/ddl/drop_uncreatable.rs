@@ -1,4 +1,7 @@
 //! DROP ... IF EXISTS of the kinds of objects that cannot be created: only a built-in one can exist.
+//!
+//! The statement gives a notice, or fails with 0A000 if it names a built-in object. Built-in casts are recognized by
+//! their types, operators by their symbol and types, and other objects by their name.
 
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
