@@ -7,6 +7,11 @@
 //!   SERIALIZABLE      S and the catalog move to now, if the rows and definitions that it has used are unchanged
 //!   REPEATABLE READ   the catalog moves alone, if the rows at S fit it; a new table looks empty
 //! ```
+//!
+//! Only a failure to plan the client's statement moves the catalog. A name that is looked up while the statement runs,
+//! as in a routine, gets the usual error. At REPEATABLE READ, altering or truncating the new table fails with 40001. At
+//! SERIALIZABLE, an exported or imported snapshot moves like any other, unless the transaction is READ ONLY.
+//!
 //! Invariant: a statement that succeeds makes no request for this.
 
 use super::block::TransactionBlock;
