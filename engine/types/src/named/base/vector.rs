@@ -1,6 +1,8 @@
 //! `vector` and `halfvec`: from 1 to 16,000 finite floats of 32 or 16 bits, in the stored form of [`quorate_vector`].
 //!
 //! The text form is `[1,2.5,3]`. The binary form is the number of elements as an i16, a zero of the same size, and the elements.
+//!
+//! An element of -0 is stored as 0. Unlike in pgvector, elements cannot be written in hexadecimal notation.
 
 use super::{BaseCast, BaseType, TypmodSpec};
 use crate::error::{Error, Result, SqlState};
