@@ -8,6 +8,9 @@
 //!   u + v <-> w            ((((u) OPERATOR(public.+) (v))) OPERATOR(public.<->) (w))
 //! ```
 //! All operators with a schema have one precedence, hence the parentheses. The text is bound to learn which names are meant.
+//!
+//! Only an operator can have a schema, so IN, BETWEEN and SIMILAR TO are shown as their operators, and LIKE on a
+//! `citext` as ILIKE. IS DISTINCT FROM, NULLIF and `CASE x WHEN` are never qualified, as in PostgreSQL.
 
 use crate::binder::expr::operator::comparison_type;
 use crate::binder::expr::operator_schema::{comparison_extension, is_citext_operator};

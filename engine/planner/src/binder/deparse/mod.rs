@@ -18,6 +18,14 @@
 //!   from.rs      the FROM clause                        in_query.rs    subqueries, aggregates and windows
 //!   members.rs   the schemas of extensions in a statement that is shown as it was written; predicates.rs has its IN and LIKE
 //! ```
+//!
+//! A definition with one of these constructs is shown as it was stored:
+//!
+//! - in a query: NATURAL, WINDOW, grouping sets, FOR UPDATE, ROWS FROM, and named or VARIADIC arguments in FROM;
+//! - in any expression: ESCAPE, SIMILAR TO, OVERLAY, OVERLAPS, IS NORMALIZED, `substring` without FROM, `trim` with a
+//!   comma, and the string search functions on a `citext`;
+//! - a row constructor without a cast, and a whole-row reference that is not the argument of a function;
+//! - in a table's definition: named or VARIADIC arguments, and any row that is not cast to a type.
 
 mod cast;
 mod from;
