@@ -1,6 +1,7 @@
 //! The rules of the house as data: which module may use which, and the parts that every file must have.
 
 mod layers;
+mod manual;
 mod patterns;
 mod planted;
 mod prose;
@@ -9,6 +10,7 @@ mod targets;
 
 pub use planted::unfound;
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -88,12 +90,14 @@ pub fn crate_folders() -> impl Iterator<Item = &'static str> {
 /// A file cannot be read.
 pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
     let mut found = Vec::new();
+    let file_names = source_file_names(root)?;
     for &(folder, allowed) in CRATES {
         for file in sources(&root.join(folder).join("src"))? {
             let text = fs::read_to_string(&file)?;
             let name = file.strip_prefix(root).unwrap_or(&file).to_path_buf();
             check_head(&name, &text, &mut found);
             prose::check_comments(&name, &text, &mut found);
+            prose::check_named_files(&name, &text, &file_names, &mut found);
             prose::check_mapped(root, &name, &mut found)?;
             if is_test(&name) {
                 continue;
@@ -108,7 +112,7 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
         check_manifest(root, folder, allowed, &mut found);
         targets::check_targets(root, folder, &mut found)?;
     }
-    prose::check_pages(root, &mut found)?;
+    manual::check_pages(root, &mut found)?;
     scripts::check_scripts(root, &mut found)?;
     found.sort_unstable();
     Ok(found)
@@ -130,6 +134,19 @@ fn files(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 
 fn sources(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     Ok(files(folder)?.into_iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs")).collect())
+}
+
+/// The names of the crates' source files, tests and examples, without their folders.
+fn source_file_names(root: &Path) -> std::io::Result<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
+    for folder in crate_folders() {
+        let parts = ["src", "tests", "examples", "benches"].map(|part| root.join(folder).join(part));
+        for part in parts.iter().filter(|part| part.is_dir()) {
+            let files = sources(part)?;
+            names.extend(files.iter().filter_map(|file| Some(file.file_name()?.to_str()?.to_owned())));
+        }
+    }
+    Ok(names)
 }
 
 /// Whether a file holds unit tests, which are exempt from the rules about arrows.

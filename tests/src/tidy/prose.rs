@@ -1,8 +1,9 @@
-//! Rules for comments and the manual: components as subjects, no filler, maps and links that match the files.
+//! Rules for comments: components as subjects, no filler, and maps and names that match the files.
 
 use super::{Finding, words};
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 const PERSONS: [&str; 6] = ["nobody", "somebody", "anybody", "everybody", "whoever", "whomever"];
 
@@ -35,28 +36,14 @@ pub(super) fn check_mapped(root: &Path, file: &Path, found: &mut Vec<Finding>) -
     Ok(())
 }
 
-/// The pages that a page links to exist, and so do the source files that it names by their path.
-pub(super) fn check_pages(root: &Path, found: &mut Vec<Finding>) -> std::io::Result<()> {
-    for folder in ["", "docs"].map(PathBuf::from) {
-        for entry in fs::read_dir(root.join(&folder))? {
-            let page = folder.join(entry?.file_name());
-            if page.extension().is_none_or(|extension| extension != "md") {
-                continue;
-            }
-            for (at, line) in fs::read_to_string(root.join(&page))?.lines().enumerate() {
-                for missing in named_files(&folder, line).filter(|path| !root.join(path).exists()) {
-                    let message = format!("{} does not exist", missing.display());
-                    found.push(Finding { file: page.clone(), line: at + 1, message });
-                }
+/// The source files that comments name exist. `file_names` has the names of all of them, without their folders.
+pub(super) fn check_named_files(file: &Path, text: &str, file_names: &BTreeSet<String>, found: &mut Vec<Finding>) {
+    for (comment, line) in text.lines().zip(1..).filter(|(line, _)| line.trim_start().starts_with("//")) {
+        let names = comment.split(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.'));
+        for name in names.map(|name| name.trim_matches('.')).filter(|name| name.ends_with(".rs")) {
+            if !file_names.contains(name) {
+                found.push(Finding { file: file.to_path_buf(), line, message: format!("{name} does not exist") });
             }
         }
     }
-    Ok(())
-}
-
-fn named_files(folder: &Path, line: &str) -> impl Iterator<Item = PathBuf> {
-    let links = line.split("](").skip(1).filter_map(|rest| rest.split([')', '#']).next());
-    let pages = links.filter(|link| link.ends_with(".md") && !link.contains("://")).map(move |link| folder.join(link));
-    let sources = line.split('`').filter(|code| code.contains("/src/") && !code.contains(' '));
-    pages.chain(sources.map(PathBuf::from))
 }
