@@ -7,6 +7,10 @@ Rows have 250 bytes, a random primary key and two indexes, one of them unique. E
 bytes of all nodes, and the greatest resident size and directory among them. The run fails if a row differs, or if a node has taken
 a quarter more than its MEMORY, which is in MiB. The work for a row grows with the table, because more checks of unique keys must read
 the files.
+
+One run with the defaults, 20 million rows (5 GB) and 256 MiB, used a build with the profile `daily`, on two cores of a 2.0 GHz Xeon that
+were shared with other work. No node had more than 237 MiB of resident memory or 7.1 GiB on disk. The COPY wrote 38 GiB, and took more
+than twice as much CPU time for each row as with 2 million rows.
 """
 
 import base64

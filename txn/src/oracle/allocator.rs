@@ -1,7 +1,8 @@
 //! The oracle's state at the leader, as calls in, values out.
 //!
 //! ```text
-//!   start(limit found) ─► propose limit + IDS_PER_RESERVATION ─► limit_applied ─► allocate ... ─► renewal ─► limit_applied ...
+//!   start(limit found) ─► propose limit + IDS_PER_RESERVATION ─► on_limit_applied
+//!     ─► allocate_ids ... ─► renewal ─► on_limit_applied ...
 //! ```
 //! Invariant: `next` never exceeds `limit`, and `limit` is what the log holds in this term.
 

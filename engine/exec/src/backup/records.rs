@@ -4,8 +4,9 @@
 //!   03 'B' 'a' job (8, BE)                      JobHeartbeat: time and progress, apart so that it disturbs no commit of the job
 //!   03 'B' 'j' job (8, BE)                      StoredJob
 //!   03 'B' 'k'                                  the number of the last job
-//!   03 'B' 'n' store (8, BE) database (4, BE)   NewestSeries: the series that this cluster writes there; database 0 is the cluster
-//!   03 'B' 's' name                             NamedStore
+//!   03 'B' 'n' store (8, BE) database (4, BE)   NewestBackupSeries: the series that this cluster writes there;
+//!                                               database 0 is the cluster
+//!   03 'B' 's' name                             NamedBackupStore
 //! ```
 //!
 //! Invariant: no system table shows a secret.

@@ -1,4 +1,11 @@
 //! The recheck of rows whose stored rows have changed before `LockRows` got their locks.
+//!
+//! The row keeps its position in the cursor's order, and stays joined to the same rows of other tables. If one of those
+//! no longer matches, the row is left out, or gets NULLs in an outer join. Values from a LATERAL function, a grouping
+//! or a subquery with LIMIT are not computed again.
+//!
+//! Subqueries in the conditions run again for the new version, at the cursor's snapshot. That includes EXISTS and IN,
+//! for which PostgreSQL may recheck only the row that matched the first time.
 
 use super::subquery::SubqueryRunner;
 use crate::Row;

@@ -1,5 +1,8 @@
 //! The objects of CREATE STATISTICS. They are kept for the catalogs and for dumps: nothing is collected for them, and no plan
 //! uses them.
+//!
+//! An object on a temporary table is itself temporary, and is found whichever schema qualifies its name. UNDROP TABLE
+//! does not bring an object back.
 
 use super::access::acl::ObjectClass;
 use super::codec::tagged;

@@ -1,4 +1,6 @@
 //! The session behind a page, and the rows of its queries.
+//!
+//! The session searches only `pg_catalog`, so a page's queries cannot call a function that another role has defined.
 
 use super::{FormFields, PageKind};
 use crate::error::{Error, Result};

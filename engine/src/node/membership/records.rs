@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  key                         value
-//!  03 f0 'a'                   FormerAuthority: the end of the CA certificate that was replaced last
+//!  03 f0 'a'                   FormerCaCertificate: the end of the CA certificate that was replaced last
 //!  03 f0 'c'                   ClusterRecord: id, name, CA certificate and key (readable by member nodes only)
 //!  03 f0 'h'                   the text of the access rules, which `quorate_exec::catalog` reads and writes
 //!  03 f0 'l'                   Locality, the preferred one of leaders, if there is one

@@ -15,7 +15,8 @@
 //! - Statements that need an ID at the same time share one request to the oracle. An ID that arrives with the reply of
 //!   a range counts as no request.
 //! - A read from the gateway's own replica counts as a request only if it has to wait for a closed timestamp.
-//! - `Commit Messages` omits the messages that validate reads in ranges where the transaction wrote nothing.
+//! - `Commit Messages` omits the messages of Raft and of the oracle, and those that validate reads in ranges where the
+//!   transaction wrote nothing.
 //! - Deferred constraints and triggers count neither in the requests nor in the times.
 //!
 //! The reads of constraint checks and cascades are shown on the first line of the plan.

@@ -1,6 +1,6 @@
 //! The list of all that stands in the way of a move, or will not carry over.
 //!
-//! A finding has one of three levels. A blocker prevents the move:
+//! A finding has one of three levels. The lists below have the main findings. A blocker prevents the move:
 //!
 //! - The source's `wal_level` is not `logical`, it lacks free slots or WAL senders, or it is a standby.
 //! - The role at the source lacks a privilege, or row security would hide rows from it.
@@ -11,6 +11,8 @@
 //! - A partition and its parent have owners of whom neither has the other's privileges.
 //! - Quorate rejects a statement that restricts access: a `REVOKE ... FROM PUBLIC`, a restrictive policy, or an owner.
 //! - A policy or a view mentions, in a string literal, a role that has to be renamed.
+//! - A predefined role would give its members more at the target than at the source.
+//! - The role at the target is no superuser.
 //! - The target database is not empty, or its cluster has not finished an upgrade that the move needs.
 //!
 //! A loss needs `--accept-losses`:
@@ -21,7 +23,7 @@
 //! - The target database exists, and sorts text differently from the source.
 //! - The source has the encoding `SQL_ASCII`, or uses `money` in a locale that does not have two decimal places.
 //! - A row is too large in its text form, or a table appears to be too large for the target's memory.
-//! - A role has to be renamed.
+//! - A role has to be renamed, or another definition mentions such a role in a string literal.
 //! - A column would have other values at the target, or its text would be stemmed, case-converted or sorted otherwise.
 //!
 //! A note prevents nothing:

@@ -21,7 +21,7 @@
 //! | `function`, `aggregate`, `time` | scalar functions; aggregates and windows; dates and times |
 //! | `column` | the fields of a table, and values that are stored in a column |
 //!
-//! These translations have a doubt, which the values in the dump decide:
+//! Each call of `add_caveat` raises a doubt. Some depend on the values in the dump. The common ones concern:
 //!
 //! - an expression over a column with values of several classes, or whose result has several classes;
 //! - a comparison of dates that are stored in several formats, or a date function of texts that are not ISO 8601;
@@ -29,13 +29,11 @@
 //! - `->`, `->>`, `concat`, `concat_ws` and row values;
 //! - `round`, `char` or a shift whose count is not constant.
 //!
-//! Some differences have no doubt. The manual lists those that applications meet, and these are the others:
+//! Some differences raise no doubt. `docs/migrating.md` lists them, and these are further details:
 //!
-//! - An integer beyond 2^53 is rounded when it is combined with a real.
 //! - The last digit may differ in sums, averages, `log10`, `round` of a value exactly halfway, and fractions of a
 //!   millisecond.
 //! - An order that the query does not define may differ, also in `group_concat` and for a subquery's first row.
-//! - An expression that uses a date as text sees it in the format that the column had in the dump.
 //! - `NOCASE` folds all letters in a key, and where a partial index or a generated column compares it with an ASCII
 //!   constant. So do `lower` and `upper` in an index key. That lets the user's own queries use the index.
 //!

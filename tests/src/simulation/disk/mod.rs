@@ -5,7 +5,7 @@
 //!            durable  what a crash leaves, with some first part of what is in flight
 //!   engine   every batch since the last persist; a crash keeps some first part of them
 //! ```
-//! An append is durable when its fsync has ended, which takes the time that [`LogPace`] draws. A write that asks for no
+//! An append is durable when its fsync has ended, which takes the time that `DiskPace` draws. A write that asks for no
 //! fsync waits for the next one.
 //!
 //! A torn write counts as not written, because log and engine verify each batch as a whole when they are opened (their

@@ -5,7 +5,7 @@
 //!
 //! Pending checks differ from PostgreSQL's in these ways:
 //!
-//! - Only those of foreign keys block DDL on their table, and none blocks a change of its owner.
+//! - Only deferred triggers and the checks of foreign keys block DDL on their table. Neither blocks a change of owner.
 //! - A row whose foreign key is NULL queues no check.
 //! - A row that is updated again keeps the position of its first check in the queue.
 //! - If two new rows have the same key, the check of the row that was written first fails.

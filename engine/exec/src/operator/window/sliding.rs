@@ -9,6 +9,8 @@
 //! the end of the frame. Nothing is ever subtracted, so sums of floats do not drift.
 //!
 //! The states of a user's aggregate cannot merge, so it starts anew whenever the start of its frame moves.
+//!
+//! Merging adds floats in another order than PostgreSQL does, so a sum over a long frame may differ in its last digits.
 
 use super::{Env, MemoryCharge, RowBuffer};
 use crate::operator::aggregate::accumulator::{advance, result, start};

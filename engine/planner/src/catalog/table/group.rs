@@ -10,6 +10,9 @@
 //! its group. That number is a hash of the group's definition, so groups need no record, no counter and no lock. Two groups with
 //! the same hash merely lie together, since no two indexes have the same ID.
 //!
+//! The hash has 31 bits, so about two pairs among 100,000 groups share one. Neither the number of groups nor that of
+//! their tables has a limit.
+//!
 //! Invariant: an index keeps its storage ID for life. A table that joins a group gets new index IDs.
 
 use crate::catalog::codec::tagged;
