@@ -51,7 +51,7 @@ const CRATES: &[(&str, &[&str])] = &[
     ("benches", &["quorate", "pgclient", "net", "storage", "txn"]),
     ("shell/alloc", &[]),
     ("shell", &["quorate", "alloc", "bench", "cli", "net", "pgclient"]),
-    ("tests", &["quorate", "net", "storage", "txn", "bench", "tests", "pgclient"]),
+    ("tests", &["quorate", "net", "storage", "txn", "bench", "tests", "pgclient", "derive"]),
     ("tests/models", &["storage", "txn"]),
 ];
 

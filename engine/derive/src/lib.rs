@@ -82,7 +82,15 @@ pub fn boxed(_: TokenStream, input: TokenStream) -> TokenStream {
 #[proc_macro_derive(SendSync)]
 pub fn derive_send_sync(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
-    send_sync::expand(&input).unwrap_or_else(syn::Error::into_compile_error).into()
+    send_sync::expand(&input, &["Send", "Sync"]).unwrap_or_else(syn::Error::into_compile_error).into()
+}
+
+/// For Quorate's own crates: proves once that a struct is `Send`, where it is not `Sync`.
+#[doc(hidden)]
+#[proc_macro_derive(SendOnly)]
+pub fn derive_send_only(input: TokenStream) -> TokenStream {
+    let input = parse_macro_input!(input as DeriveInput);
+    send_sync::expand(&input, &["Send"]).unwrap_or_else(syn::Error::into_compile_error).into()
 }
 
 /// The value of `#[quorate(key = "...")]`; any other key is an error.

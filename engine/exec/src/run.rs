@@ -27,6 +27,7 @@ pub enum RunOutcome {
 }
 
 /// One execution.
+#[derive(quorate_derive::SendOnly)]
 pub struct PlanRun {
     operator: Option<Operator>,
     env: Box<Env>,

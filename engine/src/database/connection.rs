@@ -41,6 +41,7 @@ use tokio_util::sync::CancellationToken;
 const MAX_BUFFERED_NOTICES: usize = 10_000;
 
 /// A session that calls take turns on.
+#[derive(quorate_derive::SendSync)]
 pub(super) struct Connection {
     /// `None` once the session has ended. Held while a statement runs or a batch of rows is fetched.
     inner: Arc<Mutex<Option<Box<ConnectionState>>>>,

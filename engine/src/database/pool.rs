@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 const MAX_IDLE_CONNECTIONS: usize = 64;
 
 /// The state that all clones of a [`super::Database`] share.
+#[derive(quorate_derive::SendSync)]
 pub(super) struct ConnectionPool {
     pub(super) runtime: Runtime,
     /// The role, database and settings of every session.

@@ -63,6 +63,7 @@ pub(crate) const MSG_DAMAGE_REPORT: u16 = 0x0160;
 
 /// The receiving half of a node. The transport is bound before the node is complete: until then only the store and the
 /// transaction layer are served. An empty answer means that a call was not handled.
+#[derive(quorate_derive::SendSync)]
 pub(crate) struct Dispatcher {
     pub(super) epoch: u64,
     pub(super) members: Arc<MemberCache>,

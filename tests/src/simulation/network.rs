@@ -58,6 +58,7 @@ pub struct Network {
     shared: Arc<Shared>,
 }
 
+#[derive(quorate_derive::SendSync)]
 struct Shared {
     trace: Trace,
     message_observer: Arc<MessageObserver>,

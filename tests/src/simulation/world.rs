@@ -42,6 +42,7 @@ const FORMATION_TIMEOUT: Duration = Duration::from_secs(120);
 const SMALL_RANGES: u64 = 16 << 10;
 
 /// A simulated cluster.
+#[derive(quorate_derive::SendSync)]
 pub struct World {
     seed: u64,
     settings: StoreSettings,

@@ -32,7 +32,7 @@ use std::sync::Arc;
 const RETAINED_PARAM_CAPACITY: usize = 64;
 
 /// Facts of a session that stay the same while a statement runs.
-#[derive(Clone)]
+#[derive(Clone, quorate_derive::SendSync)]
 pub struct SessionInfo {
     /// The role whose rights count.
     pub actor: Arc<ActingRole>,
@@ -109,6 +109,7 @@ pub struct SessionSequences {
 }
 
 /// Everything that evaluating an expression may look at.
+#[derive(quorate_derive::SendOnly)]
 pub struct Env {
     /// `$1`, `$2`, ...
     pub params: Vec<Value>,

@@ -66,6 +66,7 @@ impl CopyInputRow {
 }
 
 /// A COPY FROM STDIN in progress.
+#[derive(quorate_derive::SendOnly)]
 pub struct CopyIn {
     run: Box<PlanRun>,
     decoder: CopyDecoder,

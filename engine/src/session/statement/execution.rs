@@ -43,7 +43,7 @@ pub enum ExecuteMode {
 }
 
 /// A running statement: a portal. Owned by the caller, driven by [`Session::fetch`].
-#[derive(Debug)]
+#[derive(Debug, quorate_derive::SendOnly)]
 pub struct Execution {
     columns: Option<Arc<[ColumnDesc]>>,
     pub(crate) declared: DeclaredTypes,
