@@ -22,6 +22,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::MemoryBudget;
 use crate::node::health::census::has_majority;
 use crate::node::options::{NodeOptions, Storage};
+use crate::node::start::initial_ranges::{initial_ranges, single_replica_range};
 use crate::node::start::storage::{
     self, CachedClusterInfo, NodeMetadataStore, OpenPurpose, OpenedStorage, storage_error,
 };
@@ -275,7 +276,7 @@ fn rebuild(survivors: &[SurvivingStore]) -> Result<(), quorate_storage::Error> {
     let known = || pieces.iter().filter_map(|piece| piece.source.as_ref()).map(|(_, range)| range);
     let generation = known().map(|range| range.generation).max().unwrap_or(0) + RECOVERY_ID_JUMP;
     let mut last_id = known().map(|range| range.id.0).max().unwrap_or(0) + RECOVERY_ID_JUMP;
-    let first_ranges = start::initial_ranges(target.node);
+    let first_ranges = initial_ranges(target.node);
     let (mut ranges, mut ops, mut without_history, mut seen) = (Vec::new(), Vec::new(), Vec::new(), 0);
     for piece @ SalvagedSpan { span, source, patches } in &pieces {
         // A range id stays with the range's first key.
@@ -287,7 +288,7 @@ fn rebuild(survivors: &[SurvivingStore]) -> Result<(), quorate_storage::Error> {
             },
             |range| range.id,
         );
-        ranges.push(start::single_replica_range(id, span.clone(), generation, target.node));
+        ranges.push(single_replica_range(id, span.clone(), generation, target.node));
         target.take(piece, survivors)?;
         without_history.extend(patches.as_ref().map(|_| id));
         let Some((at, range)) = source else { continue };

@@ -5,6 +5,7 @@
 //! | `storage.rs`, `file_sizes.rs` | open the data directory or memory, with files that fit the disk |
 //! | `path.rs` | checks the path of the data directory |
 //! | `identity.rs` | gets the node's certificate, by founding or joining a cluster |
+//! | `initial_ranges.rs` | the ranges with which a cluster begins |
 //! | `deferred_transport.rs` | a transport that is bound after the layers above it |
 //! | `threads.rs` | creates the threads of the store, the engine and the network |
 //! | `store_loops.rs` | runs the loops of the store, on threads or as tasks |
@@ -16,6 +17,7 @@
 pub(super) mod deferred_transport;
 mod file_sizes;
 pub(super) mod identity;
+pub(super) mod initial_ranges;
 pub(super) mod machine;
 mod path;
 pub(super) mod running;
@@ -44,17 +46,14 @@ use super::{ClusterSettings, Locality, MemoryBudget, Node, NodeInner, snapshots}
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use deferred_transport::DeferredTransport;
+use initial_ranges::initial_ranges;
 use parking_lot::Mutex;
 use quorate_exec::monitor::Monitor;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Identity, NetError, QuicTransport, RelayTransport, Transport};
-use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
 use quorate_storage::store::driver::DiskDelays;
 use quorate_storage::store::{Store, StoreSettings};
-use quorate_storage::{
-    CATALOG_RANGE, DIRECTORY_RANGE, Engine, FIRST_USER_RANGE, NodeId, ORACLE_RANGE, RangeDescriptor, RangeId,
-    ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle,
-};
+use quorate_storage::{Engine, NodeId, StoreHandle};
 use quorate_txn::participant::Participants;
 use quorate_txn::transaction::{Client, ClientSetup, TransactionObserver};
 use running::{NodeGuard, NodeTasks, RunningNode};
@@ -565,23 +564,6 @@ async fn connect(
     tasks.spawn_long_running(crate::job::run_jobs(Arc::downgrade(&gateway)));
     dispatch.attach_node(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway, embedded: Arc::default() })
-}
-
-/// The ranges of a new cluster, all on its first node.
-pub(super) fn initial_ranges(node: NodeId) -> Vec<RangeDescriptor> {
-    let range = |id: RangeId, start: u8, end: u8| single_replica_range(id, Span::new([start], [end]), 1, node);
-    vec![
-        range(DIRECTORY_RANGE, DIRECTORY_PREFIX, ORACLE_PREFIX),
-        range(ORACLE_RANGE, ORACLE_PREFIX, CATALOG_PREFIX),
-        range(CATALOG_RANGE, CATALOG_PREFIX, USER_PREFIX),
-        range(FIRST_USER_RANGE, USER_PREFIX, END_PREFIX),
-    ]
-}
-
-/// A range whose only replica is on `node`.
-pub(super) fn single_replica_range(id: RangeId, span: Span, generation: u64, node: NodeId) -> RangeDescriptor {
-    let replicas = vec![ReplicaDescriptor { node, replica: ReplicaId(1), role: ReplicaRole::Voter }];
-    RangeDescriptor { id, span, generation, conf_ver: 1, replicas, next_replica: ReplicaId(2) }
 }
 
 pub(super) fn no_network_error() -> Error {
