@@ -221,6 +221,13 @@ ALTER TABLE made OWNER TO nobody
 ----
 ERROR 42704: role "nobody" does not exist
 
+-- Quorate only: PostgreSQL would create the database.
+CREATE DATABASE no CONNECTION LIMIT 3
+----
+ERROR 0A000: CONNECTION LIMIT 3 of a database is not supported
+POSITION: 17
+HINT: Leave it out.
+
 -- differs: Quorate refuses the clause with 0A000; PostgreSQL has another error.
 CREATE DATABASE no ENCODING 'LATIN1'
 ----

@@ -85,7 +85,8 @@ impl Binder<'_> {
             "connection_limit" => (value == "-1", "Leave it out."),
             _ => (false, "Leave it out."),
         };
-        self.refuse_if(!fits, &format!("{} {value} of a database", option.to_uppercase()), hint, name.span)
+        let keyword = option.replace("connection_limit", "connection limit").to_uppercase();
+        self.refuse_if(!fits, &format!("{keyword} {value} of a database"), hint, name.span)
     }
 
     /// The database that an ALTER names, which the role must own.
