@@ -25,10 +25,9 @@ fn the_commands_of_the_manual_work_in_their_order() {
     let program = Path::new(env!("CARGO_BIN_EXE_quorate")).parent().unwrap();
     let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     let lines = include_str!("../../../docs/backup.md").lines().filter_map(|line| line.strip_prefix("    "));
-    // Examples that name an S3 service are left out: they would contact another machine.
-    let lines: Vec<&str> = lines.filter(|line| !line.contains("--region") && !line.contains("--endpoint")).collect();
-    let lines: Vec<&str> =
-        lines.into_iter().filter(|line| line.starts_with("quorate") || line.starts_with("echo")).collect();
+    let lines: Vec<&str> = lines.filter(|line| line.starts_with("quorate") || line.starts_with("echo")).collect();
+    let names_a_service = |line: &&str| line.contains("--region") || line.contains("--endpoint");
+    assert!(!lines.iter().any(names_a_service), "such an example would contact another machine");
     assert!(lines.len() > 10);
     for line in lines {
         let mut shell = std::process::Command::new("sh");
