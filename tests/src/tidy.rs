@@ -90,14 +90,14 @@ pub fn crate_folders() -> impl Iterator<Item = &'static str> {
 /// A file cannot be read.
 pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
     let mut found = Vec::new();
-    let file_names = source_file_names(root)?;
+    let known_files = source_file_names(root)?;
     for &(folder, allowed) in CRATES {
         for file in sources(&root.join(folder).join("src"))? {
             let text = fs::read_to_string(&file)?;
             let name = file.strip_prefix(root).unwrap_or(&file).to_path_buf();
             check_head(&name, &text, &mut found);
             prose::check_comments(&name, &text, &mut found);
-            prose::check_named_files(&name, &text, &file_names, &mut found);
+            prose::check_named_files(&name, &text, &known_files, &mut found);
             prose::check_mapped(root, &name, &mut found)?;
             if is_test(&name) {
                 continue;
@@ -136,14 +136,16 @@ fn sources(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
     Ok(files(folder)?.into_iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs")).collect())
 }
 
-/// The names of the crates' source files, tests and examples, without their folders.
+/// The names of the crates' source files, tests and examples, each with any number of its last folders.
 fn source_file_names(root: &Path) -> std::io::Result<BTreeSet<String>> {
     let mut names = BTreeSet::new();
     for folder in crate_folders() {
         let parts = ["src", "tests", "examples", "benches"].map(|part| root.join(folder).join(part));
         for part in parts.iter().filter(|part| part.is_dir()) {
-            let files = sources(part)?;
-            names.extend(files.iter().filter_map(|file| Some(file.file_name()?.to_str()?.to_owned())));
+            for file in sources(part)? {
+                let path = file.to_string_lossy();
+                names.extend(path.match_indices('/').map(|(at, _)| path[at + 1..].to_owned()));
+            }
         }
     }
     Ok(names)

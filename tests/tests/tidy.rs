@@ -71,7 +71,7 @@ fn vague_comments_and_stale_references_are_found() {
     std::fs::create_dir(root.path().join("storage/src/store")).unwrap();
     let write = |file: &str, text: &str| std::fs::write(root.path().join(file), text).unwrap();
     write("docs/a.md", "[a](a.md) `net/src/lib.rs`\n[b](b.md)\n`net/src/gone.rs`\n");
-    write("storage/src/store/mod.rs", "//! Has old.rs.\n//! Had `store/gone.rs`.\n");
+    write("storage/src/store/mod.rs", "//! Has old.rs.\n//! Had `range/old.rs`, says docs.rs.\n");
     write("storage/src/store/old.rs", "//! Head.\n\n/// A sentence that\n/// wraps.\nconst ROLE: &str = \"nobody\";\n");
     write("storage/src/store/new.rs", "//! Whoever leads.\n\n/// Which.\nstruct Id;\n");
     let found = findings(root.path()).unwrap();
@@ -84,10 +84,11 @@ fn a_link_to_a_missing_heading_is_found() {
     let root = tidy_workspace();
     let write = |file: &str, text: &str| std::fs::write(root.path().join(file), text).unwrap();
     write("docs/a.md", "## What `--finish` does, in 0.6\n[a](#what---finish-does-in-06)\n[b](#gone)\n");
+    write("docs/b.md", "```sh\n# gone\nf[i](x)\n```\n`f[i](x)` [a](mailto:a@b) [b](a.md \"title\")\n[c](#gone)\n");
     write("tests/README.md", "[a](../docs/a.md#what---finish-does-in-06)\n[b](../docs/a.md#what)\n");
     let found = findings(root.path()).unwrap();
     let places: Vec<_> = found.iter().map(|it| (it.file.to_str().unwrap(), it.line)).collect();
-    assert_eq!(places, [("docs/a.md", 3), ("tests/README.md", 2)]);
+    assert_eq!(places, [("docs/a.md", 3), ("docs/b.md", 6), ("tests/README.md", 2)]);
 }
 
 #[test]
@@ -100,10 +101,10 @@ fn a_long_manual_or_changelog_is_refused() {
     assert_eq!(findings(root.path()).unwrap(), []);
 
     write("docs/b.md", "more");
-    write("CHANGELOG.md", &release(26));
+    write("CHANGELOG.md", &(release(26) + "## 0.9\n### Added\n"));
     let found = findings(root.path()).unwrap();
     let places: Vec<_> = found.iter().map(|it| (it.file.to_str().unwrap(), it.line)).collect();
-    assert_eq!(places, [("CHANGELOG.md", 2), ("docs", 1)]);
+    assert_eq!(places, [("CHANGELOG.md", 2), ("CHANGELOG.md", 32), ("docs", 1)]);
 }
 
 #[test]

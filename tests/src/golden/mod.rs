@@ -19,7 +19,7 @@
 //! | Mark | Effect on PostgreSQL |
 //! |---|---|
 //! | `-- differs: reason` | the block runs, and must give the other answer that is recorded after `---- PostgreSQL` |
-//! | `-- Quorate only: reason` | the block is not sent: it would wait for ever, cannot be parsed, or its answer varies |
+//! | `-- Quorate only: reason` | the block is not sent: it would wait, fail to parse, vary, or leave another state |
 //! | `-- Quorate only from here on: reason` | neither this block nor a later one is sent |
 //! | `-- then on PostgreSQL: SQL` | runs after the block and must succeed, to bring both servers to the same state again |
 

@@ -5,9 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The folders whose pages are checked.
-const FOLDERS: [&str; 3] = ["", "docs", "tests"];
+const FOLDERS: [&str; 5] = ["", "docs", "tests", "storage", "engine/src/backup"];
 /// The words of all pages in `docs/`, as `wc -w` counts them.
 const MAX_MANUAL_WORDS: usize = 75_000;
+/// The headings with which a release's changelog begins.
+const LEADING_HEADINGS: [&str; 3] = ["### Wrong data", "### Security", "### Upgrading from"];
 /// The heading under which a release's changelog sums up all that a user need not act on.
 const SUMMARY_HEADING: &str = "### Other changes";
 const MAX_SUMMARY_LINES: usize = 25;
@@ -21,7 +23,7 @@ pub(super) fn check_pages(root: &Path, found: &mut Vec<Finding>) -> std::io::Res
             manual_words += text.split_whitespace().count();
         }
         if page == Path::new("CHANGELOG.md") {
-            check_summaries(&page, &text, found);
+            check_sections(&page, &text, found);
         }
     }
     if manual_words > MAX_MANUAL_WORDS {
@@ -37,7 +39,7 @@ pub(super) fn check_pages(root: &Path, found: &mut Vec<Finding>) -> std::io::Res
 /// The paths of all pages, relative to `root`.
 fn pages(root: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut pages = Vec::new();
-    for folder in FOLDERS.map(Path::new) {
+    for folder in FOLDERS.iter().map(Path::new).filter(|folder| root.join(folder).is_dir()) {
         for entry in fs::read_dir(root.join(folder))? {
             pages.push(folder.join(entry?.file_name()));
         }
@@ -48,9 +50,10 @@ fn pages(root: &Path) -> std::io::Result<Vec<PathBuf>> {
 
 /// The files and headings that a page links to exist, and so do the source files that it names by their path.
 fn check_references(root: &Path, page: &Path, text: &str, found: &mut Vec<Finding>) {
-    for (text, line) in text.lines().zip(1..) {
-        let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
-        let broken_links = links.filter(|link| !link.contains("://") && !link_exists(&root.join(page), link));
+    for (text, line) in prose_lines(text) {
+        let prose: String = text.split('`').step_by(2).collect();
+        let links = prose.split("](").skip(1).filter_map(|rest| rest.split([')', ' ']).next());
+        let broken_links = links.filter(|link| !link.contains(':') && !link_exists(&root.join(page), link));
         let sources = text.split('`').filter(|code| code.contains("/src/") && !code.contains(' '));
         let missing_sources = sources.filter(|source| !root.join(source).exists());
         for missing in broken_links.chain(missing_sources) {
@@ -59,11 +62,24 @@ fn check_references(root: &Path, page: &Path, text: &str, found: &mut Vec<Findin
     }
 }
 
+/// The lines outside of fenced code, with their numbers.
+fn prose_lines(text: &str) -> impl Iterator<Item = (&str, usize)> {
+    let mut is_fenced = false;
+    text.lines().zip(1..).filter(move |(line, _)| {
+        is_fenced ^= line.starts_with("```");
+        !is_fenced
+    })
+}
+
+/// A link cannot name the second of two equal headings: its anchor would change whenever another is put before it.
 fn link_exists(page: &Path, link: &str) -> bool {
-    let Some((file, anchor)) = link.split_once('#') else { return page.with_file_name(link).exists() };
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
     let target = if file.is_empty() { page.to_path_buf() } else { page.with_file_name(file) };
+    if anchor.is_empty() || target.extension().is_none_or(|extension| extension != "md") {
+        return target.exists();
+    }
     let text = fs::read_to_string(target).unwrap_or_default();
-    text.lines().filter(|line| line.starts_with('#')).any(|heading| anchor_of(heading) == anchor)
+    prose_lines(&text).any(|(line, _)| line.starts_with('#') && anchor_of(line) == anchor)
 }
 
 /// The anchor that GitHub gives a heading: in lower case, without punctuation, and with hyphens for spaces.
@@ -73,13 +89,18 @@ fn anchor_of(heading: &str) -> String {
     title.replace(' ', "-")
 }
 
-fn check_summaries(page: &Path, text: &str, found: &mut Vec<Finding>) {
-    for (heading, _) in text.lines().enumerate().filter(|(_, line)| *line == SUMMARY_HEADING) {
-        let section = text.lines().skip(heading + 1).take_while(|line| !line.starts_with("## "));
-        let lines = section.filter(|line| !line.is_empty()).count();
-        if lines > MAX_SUMMARY_LINES {
-            let message = format!("{lines} lines: sum up these changes in at most {MAX_SUMMARY_LINES}");
-            found.push(Finding { file: page.to_path_buf(), line: heading + 1, message });
+/// Each release has only the known sections, and a short summary.
+fn check_sections(page: &Path, text: &str, found: &mut Vec<Finding>) {
+    for (heading, line) in text.lines().zip(1..).filter(|(line, _)| line.starts_with("### ")) {
+        let mut report = |message| found.push(Finding { file: page.to_path_buf(), line, message });
+        if heading == SUMMARY_HEADING {
+            let section = text.lines().skip(line).take_while(|line| !line.starts_with("## "));
+            let lines = section.filter(|line| !line.is_empty()).count();
+            if lines > MAX_SUMMARY_LINES {
+                report(format!("{lines} lines: sum up these changes in at most {MAX_SUMMARY_LINES}"));
+            }
+        } else if !LEADING_HEADINGS.iter().any(|known| heading.starts_with(known)) {
+            report(format!("a release has the sections {LEADING_HEADINGS:?}, and then {SUMMARY_HEADING:?}"));
         }
     }
 }

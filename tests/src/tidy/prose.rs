@@ -36,12 +36,12 @@ pub(super) fn check_mapped(root: &Path, file: &Path, found: &mut Vec<Finding>) -
     Ok(())
 }
 
-/// The source files that comments name exist. `file_names` has the names of all of them, without their folders.
-pub(super) fn check_named_files(file: &Path, text: &str, file_names: &BTreeSet<String>, found: &mut Vec<Finding>) {
+/// The source files that comments name exist. `known_files` has every way to name one.
+pub(super) fn check_named_files(file: &Path, text: &str, known_files: &BTreeSet<String>, found: &mut Vec<Finding>) {
     for (comment, line) in text.lines().zip(1..).filter(|(line, _)| line.trim_start().starts_with("//")) {
-        let names = comment.split(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.'));
-        for name in names.map(|name| name.trim_matches('.')).filter(|name| name.ends_with(".rs")) {
-            if !file_names.contains(name) {
+        let names = comment.split(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.' | '/'));
+        for name in names.map(|name| name.trim_matches(['.', '/'])).filter(|name| name.ends_with(".rs")) {
+            if name != "docs.rs" && !known_files.contains(name) {
                 found.push(Finding { file: file.to_path_buf(), line, message: format!("{name} does not exist") });
             }
         }

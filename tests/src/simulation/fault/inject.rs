@@ -1,6 +1,7 @@
 //! Carries out one fault of a plan in a simulated world, and ends it after its duration.
 
 use super::{Fault, FaultKind};
+use crate::simulation::network::LinkFaults;
 use crate::simulation::trip::StepSide;
 use crate::simulation::world::World;
 use crate::simulation::{clocks, forgetting, geography, grey, rot, stopped_clock, topology};
@@ -202,11 +203,7 @@ async fn partition(world: &World, rng: &mut StdRng, lasts: Duration) {
     cut(false);
 }
 
-async fn everywhere(
-    world: &World,
-    lasts: Duration,
-    change: impl Fn(&mut crate::simulation::network::LinkFaults, bool),
-) {
+async fn everywhere(world: &World, lasts: Duration, change: impl Fn(&mut LinkFaults, bool)) {
     let all = |on: bool| {
         for from in 1..=world.len() as u64 {
             for to in (1..=world.len() as u64).filter(|to| *to != from) {
