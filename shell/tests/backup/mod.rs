@@ -26,8 +26,12 @@ fn the_commands_of_the_manual_work_in_their_order() {
     let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     let lines = include_str!("../../../docs/backup.md").lines().filter_map(|line| line.strip_prefix("    "));
     let lines: Vec<&str> = lines.filter(|line| line.starts_with("quorate") || line.starts_with("echo")).collect();
-    let names_a_service = |line: &&str| line.contains("--region") || line.contains("--endpoint");
-    assert!(!lines.iter().any(names_a_service), "such an example would contact another machine");
+    for remote in ["--region", "--endpoint", "--instance-credentials", "postgres://"] {
+        assert!(
+            !lines.iter().any(|line| line.contains(remote)),
+            "an example with {remote} may contact another machine"
+        );
+    }
     assert!(lines.len() > 10);
     for line in lines {
         let mut shell = std::process::Command::new("sh");
