@@ -79,6 +79,9 @@ const FORBIDDEN: &[(&str, &str, &[&str], &str)] = &[
 /// The modules that must not use the network or wait: (folder, module).
 const PURE: [(&str, &str); 4] = [("txn", "commit"), ("txn", "lock"), ("txn", "mvcc"), ("txn", "record")];
 
+/// The crates that the dev profile builds without debug assertions.
+const WITHOUT_DEBUG_ASSERTIONS: [&str; 3] = ["txn", "engine/exec", "engine"];
+
 /// The folders of the crates that are checked.
 pub fn crate_folders() -> impl Iterator<Item = &'static str> {
     CRATES.iter().map(|(folder, _)| *folder)
@@ -104,6 +107,7 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
             }
             check_crates(&name, &text, allowed, &mut found);
             check_patterns(&name, &text, &mut found);
+            check_assertions(folder, &name, &text, &mut found);
             check_parser(&name, &text, &mut found);
             layers::check_layers(&name, &text, &mut found);
             check_modules(folder, &name, &text, &mut found);
@@ -215,6 +219,17 @@ fn check_modules(folder: &str, file: &Path, text: &str, found: &mut Vec<Finding>
                 found.push(Finding { file: file.to_path_buf(), line, message });
             }
         }
+    }
+}
+
+fn check_assertions(folder: &str, file: &Path, text: &str, found: &mut Vec<Finding>) {
+    if !WITHOUT_DEBUG_ASSERTIONS.contains(&folder) {
+        return;
+    }
+    let is_assertion = |word: &str| matches!(word, "debug_assert" | "debug_assert_eq" | "debug_assert_ne");
+    for (line, _) in code(text).filter(|(_, code)| words(code).any(is_assertion)) {
+        let message = "no build of this crate evaluates a debug assertion: use `invariant!`".to_owned();
+        found.push(Finding { file: file.to_path_buf(), line, message });
     }
 }
 

@@ -53,6 +53,16 @@ fn a_dependency_of_the_front_end_on_storage_or_the_network_is_found() {
 }
 
 #[test]
+fn an_assertion_that_no_build_evaluates_is_found() {
+    let root = tidy_workspace();
+    for file in ["txn/src/off.rs", "net/src/on.rs"] {
+        std::fs::write(root.path().join(file), "//! Head.\nfn f() { debug_assert_eq!(1, 1) }\n").unwrap();
+    }
+    let found = findings(root.path()).unwrap();
+    assert_eq!(found.iter().map(|it| it.file.to_str().unwrap()).collect::<Vec<_>>(), ["txn/src/off.rs"]);
+}
+
+#[test]
 fn an_arrow_against_the_layers_is_found() {
     let root = tidy_workspace();
     let write = |file: &str, text: &str| std::fs::write(root.path().join("engine/exec/src").join(file), text).unwrap();

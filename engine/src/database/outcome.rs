@@ -48,9 +48,9 @@ impl StatementOutcome {
         if is_last || width == 0 {
             return self.rows.append(&mut rows);
         }
+        quorate_storage::invariant!(rows.iter().all(|row| row.len() == width), "a row lacks a column, or has more");
         let mut values = Vec::with_capacity(rows.len() * width);
         for mut row in rows {
-            debug_assert_eq!(row.len(), width, "a row has one value for each column");
             values.append(&mut row);
         }
         self.earlier.push(KeptRows::Values(values));

@@ -165,7 +165,7 @@ impl Transaction {
     /// As [`Transaction::advance_in_nested_statement`].
     #[crate::boxed]
     pub async fn renew_snapshot(&mut self, snapshot: StatementSnapshot) -> Result<StatementSnapshot> {
-        debug_assert!(self.options.isolation == Isolation::ReadCommitted);
+        quorate_storage::invariant!(self.options.isolation == Isolation::ReadCommitted, "a fixed snapshot is renewed");
         self.advance_in_nested_statement().await?;
         Ok(StatementSnapshot { read_id: self.snapshot.read_id(), ..snapshot })
     }
