@@ -228,7 +228,7 @@ fn check_assertions(folder: &str, file: &Path, text: &str, found: &mut Vec<Findi
     }
     let is_assertion = |word: &str| matches!(word, "debug_assert" | "debug_assert_eq" | "debug_assert_ne");
     for (line, _) in code(text).filter(|(_, code)| words(code).any(is_assertion)) {
-        let message = "no build of this crate evaluates a debug assertion: use `invariant!`".to_owned();
+        let message = "the dev profile skips the debug assertions of this crate: use `invariant!`".to_owned();
         found.push(Finding { file: file.to_path_buf(), line, message });
     }
 }

@@ -53,7 +53,7 @@ fn a_dependency_of_the_front_end_on_storage_or_the_network_is_found() {
 }
 
 #[test]
-fn an_assertion_that_no_build_evaluates_is_found() {
+fn an_assertion_that_the_dev_profile_skips_is_found() {
     let root = tidy_workspace();
     for file in ["txn/src/off.rs", "net/src/on.rs"] {
         std::fs::write(root.path().join(file), "//! Head.\nfn f() { debug_assert_eq!(1, 1) }\n").unwrap();
