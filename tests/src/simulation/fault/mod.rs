@@ -172,7 +172,7 @@ impl FaultKind {
         FaultKind::StoppedClock,
     ];
 
-    /// The kinds during which a cluster must make progress ([`grey`]). A plan has one of them at most.
+    /// The kinds during which a cluster must make progress ([`super::grey`]). A plan has one of them at most.
     pub const GREY: [FaultKind; 6] = [
         FaultKind::CutLink,
         FaultKind::CutOneWay,
