@@ -3,6 +3,7 @@
 use crate::nodes::WatchedNode;
 use crate::support::run;
 use serde_json::Value;
+use std::path::Path;
 
 const QUICK: &str = "bench scale -q --shrink 1000 --clients 1 --runs 1 --duration 300ms --calm 0s";
 
@@ -20,6 +21,51 @@ fn it_starts_its_own_clusters_and_leaves_nothing() {
     assert!(three["counts"]["raft_entries"].is_f64(), "{report}");
     assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0);
     assert!(run(["bench", "scale", "--baseline", "/nonexistent"]).err.contains("cannot run /nonexistent"));
+}
+
+#[test]
+fn a_cpu_limit_must_be_possible_and_leave_room_for_the_clients() {
+    for (flags, reason) in [
+        ("--cpu-limit 0.01", "from 0.05"),
+        ("--cpu-limit NaN", "from 0.05"),
+        ("--cpu-limit 1000 --nodes 1,30", "must be below this machine's cores"),
+        ("--cpu-limit 0.1 --url postgres://localhost", "cannot be used with"),
+    ] {
+        let ran = run(QUICK.split(' ').chain(flags.split(' ')));
+        assert!(ran.code == 2 && ran.err.contains(reason), "{flags}: {ran:?}");
+    }
+}
+
+/// The directory in which this user can make control groups that limit CPU time, if there is one.
+fn cpu_controller() -> Option<&'static str> {
+    for (root, file) in [("/sys/fs/cgroup/cpu", "cpu.cfs_quota_us"), ("/sys/fs/cgroup", "cpu.max")] {
+        let probe = Path::new(root).join(format!("probe-{}", std::process::id()));
+        let has_file = std::fs::create_dir(&probe).is_ok() && probe.join(file).exists();
+        // The kernel's files go with their group, so this needs no recursion.
+        if std::fs::remove_dir(&probe).is_ok() && has_file {
+            return Some(root);
+        }
+    }
+    None
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn a_node_keeps_its_cpu_limit_unless_the_machine_refuses_one() {
+    let flags = "bench scale -q --shrink 1000 --runs 1 --duration 2s --calm 0s --nodes 1 --only updates --json";
+    let ran = run(flags.split(' ').chain(["--cpu-limit", "0.1"]));
+    let Some(controller) = cpu_controller() else {
+        assert!(ran.code == 1 && ran.err.contains("--cpu-limit needs root"), "{ran:?}");
+        return;
+    };
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let report: Value = serde_json::from_str(&ran.out).unwrap();
+    let result = &report["results"][0];
+    assert_eq!(result["gain"], 1.0, "{report}");
+    // Without the limit, the node would use several times as much.
+    assert!(result["share_of_cpu_limit"].as_f64().unwrap() < 1.5, "{report}");
+    let mut names = std::fs::read_dir(controller).unwrap().map(|entry| entry.unwrap().file_name());
+    assert_eq!(names.find(|name| name.to_string_lossy().starts_with("quorate-scale-")), None);
 }
 
 #[test]

@@ -3,8 +3,9 @@
 use super::super::interrupt::Interrupt;
 use super::super::steps::target_failure;
 use super::ScaleArgs;
+use super::processes::NodeProcesses;
 use crate::exit::{ExitStatus, Failure};
-use quorate_bench::scale::{Clients, ClusterMeter, CpuClocks, RangePlacement, TransactionCost, WorkloadSetup};
+use quorate_bench::scale::{Clients, ClusterMeter, RangePlacement, TransactionCost, WorkloadSetup};
 use quorate_bench::target::{Connection, Target, TargetError};
 use quorate_bench::tpcc::LoadProgress;
 use std::hash::{BuildHasher as _, RandomState};
@@ -56,13 +57,13 @@ impl MeasurementContext<'_> {
         self.status.send_replace(format!("  {line}"));
     }
 
-    /// Measures the servers. With `clocks` they are this program's own, and end with their database.
+    /// Measures the servers. With `processes` they are this program's own, and end with their database.
     pub(super) async fn run(
         &self,
         servers: &Arc<dyn Target>,
-        clocks: Option<CpuClocks>,
+        processes: Option<&NodeProcesses>,
     ) -> Result<MeasuredWorkload, Failure> {
-        let is_own = clocks.is_some();
+        let is_own = processes.is_some();
         let connect = self.interrupt.guard(async { servers.connect(0).await.map_err(target_failure) });
         let (mut admin, name) = (connect.await?, format!("quorate_scale_{:016x}", RandomState::new().hash_one(0)));
         // A user's tables in `template1` could have the names of the workload's.
@@ -70,7 +71,7 @@ impl MeasurementContext<'_> {
         admin.batch(&format!("CREATE DATABASE {name}{template}")).await.map_err(target_failure)?;
         let target: Arc<dyn Target> = Arc::new(TargetInDatabase { servers: servers.clone(), name: name.clone() });
         let measured =
-            self.interrupt.guard(async { self.measure(&target, clocks).await.map_err(target_failure) }).await;
+            self.interrupt.guard(async { self.measure(&target, processes).await.map_err(target_failure) }).await;
         if is_own {
             return measured;
         }
@@ -87,34 +88,71 @@ impl MeasurementContext<'_> {
     async fn measure(
         &self,
         target: &Arc<dyn Target>,
-        clocks: Option<CpuClocks>,
+        processes: Option<&NodeProcesses>,
     ) -> Result<MeasuredWorkload, TargetError> {
-        let ScaleArgs { duration, runs, calm, settle, .. } = *self.args;
-        let is_own = clocks.is_some();
+        let ScaleArgs { duration, runs, calm, settle, cpu_limit, .. } = *self.args;
         self.report_status("measuring the idle cost");
+        let clocks = processes.map(NodeProcesses::cpu_clocks);
         let mut meter = ClusterMeter::new(target.connect(0).await?, self.setup.nodes, clocks);
         let idle = meter.measure_idle_work(duration).await?;
+
+        // Load the tables, and let the cluster place its ranges for the clients.
         self.load(target).await?;
-        if is_own {
+        if processes.is_some() {
             self.setup.split_as_at_full_size(target.as_ref()).await?;
         }
         let mut placement = RangePlacement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(target, self.setup, Duration::ZERO);
-        let committed = clients.commit_counter();
         let tell = |now: &RangePlacement| {
             now.latest_changes().iter().for_each(|news| tracing::info!("{news}"));
             self.report_status(format!("placing: {now}"));
         };
         // One node places nothing, but waits as well: it must not be measured amid the compactions that follow the loading.
         let rest = clients.run_unless_client_fails(placement.wait_until_stable(calm, settle, tell)).await?;
-        let (mut costs, mut late_moves) = (Vec::new(), 0);
+
+        // The limit begins only now, since slow nodes would take much longer to load and to place.
+        let mut earlier_commits = 0;
+        if let (Some(processes), Some(limit)) = (processes, cpu_limit) {
+            earlier_commits = clients.stop().await?;
+            clients = self.start_clients_under_limit(target, processes, limit).await?;
+        }
+
+        let committed = clients.commit_counter();
+        let mut costs = Vec::new();
+        let mut late_moves = 0;
         for run in 1..=runs {
             self.report_status(format!("run {run} of {runs}"));
             costs.push(clients.run_unless_client_fails(meter.measure_cost(duration, &committed, &idle)).await?);
             late_moves += placement.poll_changes().await?;
         }
-        self.setup.check(target.as_ref(), clients.stop().await?).await?;
+
+        // The check reads whole tables, which needs the nodes' full speed.
+        if let Some(processes) = processes {
+            processes.limit_cpu(None)?;
+        }
+        self.setup.check(target.as_ref(), earlier_commits + clients.stop().await?).await?;
         Ok(MeasuredWorkload { costs, rest, late_moves, ranges: placement.range_count() })
+    }
+
+    /// Lets the clients connect at full speed, limits the nodes, and waits for their queues to fill.
+    async fn start_clients_under_limit(
+        &self,
+        target: &Arc<dyn Target>,
+        processes: &NodeProcesses,
+        limit: f64,
+    ) -> Result<Clients, TargetError> {
+        self.report_status(format!("limiting each node to {limit} cores"));
+        let mut setup = self.setup;
+        setup.clients = self.args.clients_under_limit(setup.workload);
+        let mut clients = Clients::start(target, setup, Duration::ZERO);
+        let warm_up = async {
+            sleep(self.args.duration / 2).await;
+            processes.limit_cpu(Some(limit))?;
+            sleep(self.args.duration / 2).await;
+            Ok(())
+        };
+        clients.run_unless_client_fails(warm_up).await?;
+        Ok(clients)
     }
 
     async fn load(&self, target: &Arc<dyn Target>) -> Result<(), TargetError> {

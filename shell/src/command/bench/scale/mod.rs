@@ -1,10 +1,11 @@
 //! `quorate bench scale`: the capacity of clusters of several sizes, by the method of [`quorate_bench::scale`].
 //!
-//! `processes.rs` starts the clusters on this machine, `measure.rs` runs one workload on one cluster, and `report.rs` prints the
-//! tables.
+//! `processes.rs` starts the clusters on this machine, `measure.rs` runs one workload on one cluster, and `report.rs`
+//! prints the tables. With `--cpu-limit`, `cpu_limit.rs` slows the nodes down, and the report compares their rates.
 //!
 //! Invariant: on a user's cluster it writes only to a database that it has created, and changes no setting.
 
+mod cpu_limit;
 mod measure;
 mod processes;
 mod report;
@@ -29,6 +30,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate bench scale                                  1, 3 and 9 nodes on this machine
   quorate bench scale --nodes 1,5 --only partitioned
+  quorate bench scale --cpu-limit 0.14                 measured rates of nodes that are equally slow
   quorate bench scale --baseline ./quorate-0.4.0       against one node of another release
   quorate bench scale --url URL --url URL1,URL2,URL3   two clusters of your own machines";
 
@@ -53,7 +55,7 @@ pub(super) struct ScaleArgs {
     #[arg(
         long,
         value_name = "URL,...",
-        conflicts_with_all = ["nodes", "program", "baseline", "dir"],
+        conflicts_with_all = ["nodes", "program", "baseline", "dir", "cpu_limit"],
         help_heading = "Clusters"
     )]
     url: Vec<String>,
@@ -66,6 +68,12 @@ pub(super) struct ScaleArgs {
     /// Keep their data below this directory while they run [default: the temporary one]
     #[arg(long, help_heading = "Clusters")]
     dir: Option<PathBuf>,
+    /// Limit each node to so many cores, such as 0.14, and compare the measured rates; needs root
+    ///
+    /// The limit begins once the ranges are placed. A limited node runs in bursts, and so batches more than a machine
+    /// of its own would. That flatters larger clusters, as does the lack of a real network.
+    #[arg(long, value_name = "CORES", value_parser = cpu_limit::parse, help_heading = "Clusters")]
+    cpu_limit: Option<f64>,
     /// Only these workloads
     #[arg(long, value_name = "NAME,...", value_enum, value_delimiter = ',', help_heading = "Workload")]
     only: Vec<WorkloadName>,
@@ -78,7 +86,7 @@ pub(super) struct ScaleArgs {
         help_heading = "Workload"
     )]
     shrink: u32,
-    /// Clients on each node [default: 16; 4 for new orders]
+    /// Clients on each node [default: 16, and 4 for new orders; more under --cpu-limit]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=900), help_heading = "Workload")]
     clients: Option<u16>,
     /// Order lines that another warehouse supplies
@@ -222,10 +230,26 @@ impl ScaleArgs {
         setup.remote_stock = self.remote_stock;
         setup
     }
+
+    /// The clients on each node under a CPU limit. They must keep it busy although every message may wait a period.
+    fn clients_under_limit(&self, workload: ScaleWorkload) -> usize {
+        let default = match workload {
+            ScaleWorkload::Reads => 96,
+            ScaleWorkload::Updates => 64,
+            // More would mostly conflict, since a node's warehouse has ten districts.
+            _ => 8,
+        };
+        self.clients.map_or(default, usize::from)
+    }
 }
 
 pub(super) fn run(context: &CommandContext, args: &ScaleArgs) -> Result<(), Failure> {
     let clusters = args.clusters()?;
+    if let Some(limit) = args.cpu_limit {
+        clusters.iter().try_for_each(|cluster| cpu_limit::check_fits_machine(limit, cluster.nodes))?;
+    }
+    // Each client needs a socket, and the usual limit is 1,024.
+    let _ = quorate::server::raise_file_limit();
     context.print_progress(&args.describe_place(&clusters));
     let mut results = Vec::new();
     let done = runtime()?.block_on(async {
@@ -245,7 +269,7 @@ pub(super) fn run(context: &CommandContext, args: &ScaleArgs) -> Result<(), Fail
     });
     // The figures before a failure may have taken many minutes.
     if !results.is_empty() {
-        let report = report::ScaleReport { clusters: &clusters, entries: &results };
+        let report = report::ScaleReport { clusters: &clusters, entries: &results, cpu_limit: args.cpu_limit };
         writeln!(std::io::stdout(), "{}", if args.json { report.json().to_string() } else { report.text() })?;
     }
     done
@@ -256,7 +280,7 @@ async fn measure(cluster: &ClusterSpec, measurement: &MeasurementContext<'_>) ->
         ClusterSource::Servers(servers) => measurement.run(servers, None).await,
         ClusterSource::Program(program) => {
             let processes = measurement.interrupt.guard(NodeProcesses::start(program, measurement)).await?;
-            measurement.run(&processes.target(), Some(processes.cpu_clocks())).await
+            measurement.run(&processes.target(), Some(&processes)).await
         }
     };
     measured.map_err(|failure| match &cluster.source {

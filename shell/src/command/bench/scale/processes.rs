@@ -1,10 +1,11 @@
 //! A cluster of processes on loopback. Nodes inside this process would not do: the CPU time of each must be told apart.
 
 use super::super::steps::target_failure;
+use super::cpu_limit::ControlGroup;
 use super::measure::MeasurementContext;
 use crate::exit::{ExitStatus, Failure};
 use quorate_bench::scale::CpuClocks;
-use quorate_bench::target::{PostgresTarget, QueryProtocol, Target};
+use quorate_bench::target::{PostgresTarget, QueryProtocol, Target, TargetError};
 use std::fs::{File, read_to_string};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -22,6 +23,8 @@ const NODE_MEMORY_BUDGET: &str = "700MiB";
 pub(super) struct NodeProcesses {
     children: Vec<Child>,
     urls: Vec<String>,
+    /// One for each node if their CPU time is to be limited, and otherwise none.
+    groups: Vec<ControlGroup>,
     directory: TempDir,
 }
 
@@ -31,7 +34,7 @@ impl NodeProcesses {
         let directory = TempDir::with_prefix_in("quorate-scale-", &parent).map_err(|error| {
             Failure::new(ExitStatus::Directory, format!("cannot make a directory in {}: {error}", parent.display()))
         })?;
-        let mut processes = NodeProcesses { children: Vec::new(), urls: Vec::new(), directory };
+        let mut processes = NodeProcesses { children: Vec::new(), urls: Vec::new(), groups: Vec::new(), directory };
         let late = |_| {
             Failure::new(
                 ExitStatus::TimedOut,
@@ -52,6 +55,11 @@ impl NodeProcesses {
                 Some(self.query_single_value("SELECT quorate.create_join_token()").await?)
             };
             self.add(program, token).await?;
+            if measurement.args.cpu_limit.is_some() {
+                // The name of the directory is unique, whereas process IDs repeat in other namespaces.
+                let name = format!("{}-n{node}", self.directory.path().file_name().unwrap_or_default().display());
+                self.groups.push(ControlGroup::create(&name, self.children[node - 1].id())?);
+            }
         }
         measurement.report_status("waiting for the replicas");
         while nodes >= 3
@@ -103,6 +111,12 @@ impl NodeProcesses {
 
     pub(super) fn target(&self) -> Arc<dyn Target> {
         Arc::new(PostgresTarget { urls: self.urls.clone(), protocol: QueryProtocol::Prepared })
+    }
+
+    /// Limits each node to so many cores, or lifts the limit.
+    pub(super) fn limit_cpu(&self, cores: Option<f64>) -> Result<(), TargetError> {
+        let limited = self.groups.iter().try_for_each(|group| group.set_limit(cores));
+        limited.map_err(|error| TargetError::new("58000", format!("cannot set the CPU limit of a node: {error}")))
     }
 
     /// Reads the CPU time from outside, which works for the program of any release.

@@ -1,4 +1,5 @@
-//! The two tables of `bench scale`: capacities, and the costs that explain them. Each figure is the median of the runs.
+//! The tables of `bench scale`: capacities or measured rates, and the costs that explain them. Each figure is the
+//! median of the runs.
 
 use super::super::profile;
 use super::measure::MeasuredWorkload;
@@ -16,6 +17,12 @@ busiest    microseconds of CPU on the busiest node, less its idle cost; uneven: 
 requests   to ranges; remote: those that crossed the network; oracle: its answers; calls: all between nodes
 written    ranges that a commit writes; entries and fsyncs: of the Raft logs of all replicas
 at rest    from the first transaction to the last split or move; moved: ranges that changed during the runs";
+
+const CAPACITY_NOTE: &str = "Against the first column with plain tables, if each node had a machine of its own.";
+const GAIN_NOTE: &str = "\
+The gain is the rate over that of the first column with plain tables. It flatters larger clusters: a limited node runs
+in bursts, and so batches more than a machine of its own would, and no message crosses a network.
+If the nodes used far less than their limit, the clients were too few or the load was uneven.";
 
 /// One workload on one cluster.
 pub(super) struct ReportEntry {
@@ -36,6 +43,15 @@ impl ReportEntry {
         self.median(|cost| Some(cost.busiest_node_cpu() * 1e6))
     }
 
+    fn rate(&self) -> Option<f64> {
+        self.median(|cost| Some(cost.rate))
+    }
+
+    /// The cores that the mean node has used for the transactions.
+    fn cores_used(&self) -> Option<f64> {
+        self.median(|cost| Some(cost.rate * cost.cpu_seconds.iter().sum::<f64>() / cost.cpu_seconds.len() as f64))
+    }
+
     fn imbalance(&self) -> Option<f64> {
         self.median(|cost| Some(cost.imbalance()))
     }
@@ -49,6 +65,8 @@ impl ReportEntry {
 pub(super) struct ScaleReport<'a> {
     pub(super) clusters: &'a [ClusterSpec],
     pub(super) entries: &'a [ReportEntry],
+    /// The cores to which each node was limited.
+    pub(super) cpu_limit: Option<f64>,
 }
 
 impl ScaleReport<'_> {
@@ -61,6 +79,16 @@ impl ScaleReport<'_> {
         Some(baseline.busiest_node_cpu_micros()? / entry.busiest_node_cpu_micros()?).filter(|ratio| ratio.is_finite())
     }
 
+    /// The rate over the baseline's. Without a limit that tells nothing, since nodes may share processors.
+    fn gain(&self, entry: &ReportEntry) -> Option<f64> {
+        self.cpu_limit?;
+        Some(entry.rate()? / self.entry(0, entry.named.baseline())?.rate()?)
+    }
+
+    fn share_of_limit(&self, entry: &ReportEntry) -> Option<f64> {
+        Some(entry.cores_used()? / self.cpu_limit?)
+    }
+
     fn workloads(&self) -> impl Iterator<Item = WorkloadName> {
         WorkloadName::value_variants()
             .iter()
@@ -69,12 +97,15 @@ impl ScaleReport<'_> {
     }
 
     pub(super) fn text(&self) -> String {
-        let mut lines = vec![format_line("capacity", self.clusters.iter().map(|cluster| cluster.label.clone()))];
-        for named in self.workloads() {
-            let capacity = |place| format_figure(self.entry(place, named).and_then(|entry| self.capacity(entry)), 2);
-            lines.push(format_line(named.workload().name(), (0..self.clusters.len()).map(capacity)));
-        }
-        lines.push("\nAgainst the first column with plain tables, if each node had a machine of its own.\n".to_owned());
+        let mut lines = match self.cpu_limit {
+            None => vec![self.format_table("capacity", 2, &|entry| self.capacity(entry)), format!("{CAPACITY_NOTE}\n")],
+            Some(_) => vec![
+                self.format_table("transactions a second", 0, &ReportEntry::rate),
+                self.format_table("gain", 2, &|entry| self.gain(entry)),
+                self.format_table("share of the limit used", 2, &|entry| self.share_of_limit(entry)),
+                format!("{GAIN_NOTE}\n"),
+            ],
+        };
         let counts = WORK_COUNTER_COLUMNS.iter().map(|(_, heading)| *heading);
         let headings = ["busiest", "uneven"].into_iter().chain(counts).chain(["at rest", "moved"]);
         lines.push(format_line("for each transaction", headings.map(str::to_owned)));
@@ -85,6 +116,17 @@ impl ScaleReport<'_> {
             );
         }
         format!("{}\n\n{LEGEND}\nbuild      {}", lines.join("\n"), profile::describe("scale"))
+    }
+
+    /// One figure, with a line for each workload and a column for each cluster.
+    fn format_table(&self, title: &str, digits: usize, figure: &dyn Fn(&ReportEntry) -> Option<f64>) -> String {
+        let mut table = format_line(title, self.clusters.iter().map(|cluster| cluster.label.clone())) + "\n";
+        for named in self.workloads() {
+            let cell = |place| format_figure(self.entry(place, named).and_then(figure), digits);
+            table += &format_line(named.workload().name(), (0..self.clusters.len()).map(cell));
+            table.push('\n');
+        }
+        table
     }
 
     fn format_cost_line(&self, entry: &ReportEntry) -> String {
@@ -111,14 +153,17 @@ impl ScaleReport<'_> {
                 "capacity": self.capacity(entry),
                 "busiest_cpu_microseconds": entry.busiest_node_cpu_micros(),
                 "busiest_over_mean": entry.imbalance(),
-                "transactions_per_second": entry.median(|cost| Some(cost.rate)),
+                "transactions_per_second": entry.rate(),
+                "gain": self.gain(entry),
+                "share_of_cpu_limit": self.share_of_limit(entry),
                 "counts": Map::from_iter(counts),
                 "seconds_to_rest": measured.rest.map(|time| time.as_secs()),
                 "moved_ranges": measured.late_moves,
                 "ranges": measured.ranges,
             })
         };
-        json!({ "schema": 1, "build": profile::NAME, "results": Vec::from_iter(self.entries.iter().map(result)) })
+        let results = Vec::from_iter(self.entries.iter().map(result));
+        json!({ "schema": 1, "build": profile::NAME, "cpu_limit": self.cpu_limit, "results": results })
     }
 }
 
