@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs Quorate as users do, outside of the checkout: from a git address (the last commit), and from the archives of `cargo package`.
-# README's example must run from each, and the command from the archives. The builds are not optimized, and share a target folder that
+# README's example and the shell must run from each, and TPC-C from git. The builds are not optimized, and share a target folder that
 # later runs reuse.
 #
 #   tests/embed.sh [PROGRAM...]
@@ -50,9 +50,10 @@ cargo package --quiet --workspace --exclude=quorate-{features,models,tests} --lo
 cd "$outside"
 git clone --quiet "$root" repository
 
-# A build would only repeat that of the checkout, which has the same sources, lock file and features.
-(cd repository && cargo tree --quiet --locked --package quorate-cli >/dev/null)
-step 'the command from git resolves with its lock file'
+cargo install --quiet --debug --locked --git "file://$outside/repository" --root installed quorate-cli
+run_command installed/bin/quorate
+installed/bin/quorate bench tpcc --nodes 1 --duration 5s
+step 'the command from git runs the shell and TPC-C'
 
 # One workspace holds all users of a source, so that the library is built once for them.
 shopt -s nullglob

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Packs a release with ops/package.sh, installs the tarball and the Debian package as the manual says, and runs TPC-C on each, with the
-# command and the user of the systemd unit. The checkout is hidden meanwhile, and all changes go to overlays that end with the test.
+# Packs a release with ops/package.sh, installs the tarball and the Debian package as the manual says, and runs the shell and TPC-C from
+# each. The node has the command and the user of the systemd unit. The checkout is hidden meanwhile, and all changes go to overlays that
+# end with the test.
 #
 #   [QUORATE=PATH] tests/packages.sh
 #
@@ -50,6 +51,10 @@ try() { # PREFIX
   # shellcheck disable=SC2016 # zsh expands it
   zsh -fc 'autoload compinit; compinit -Du; [[ -n $_comps[quorate] ]]' || fail 'zsh does not complete'
 
+  # The shell needs no server.
+  printf 'n\n6\n7\n' >numbers.csv
+  [ "$(quorate sql -q --format csv numbers.csv <<<'SELECT sum(n) FROM numbers;')" = $'sum\n13' ] || fail 'the shell has failed'
+
   start quorate start /var/lib/quorate
   stop
   start_unit
@@ -94,4 +99,4 @@ for form in tarball deb; do
 done
 if has_panicked "$work"; then exit 1; fi
 rm -rf "$work"
-echo 'the tarball and the Debian package run TPC-C, and a purge keeps the data'
+echo 'the tarball and the Debian package run the shell and TPC-C, and a purge keeps the data'
