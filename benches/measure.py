@@ -163,6 +163,9 @@ def split_pgbench(node: Server) -> None:
 class Tpcc:
     """The steps of `quorate bench tpcc`. A run returns the command's JSON report."""
 
+    # The ways to send a transaction, with their flags.
+    FORMS = {"prepared": "--protocol=prepared", "simple": "--protocol=simple", "procedures": "--procedures"}
+
     def __init__(self, warehouses: int, clients: int = 8) -> None:
         self.warehouses, self.clients = warehouses, clients
 
@@ -175,8 +178,8 @@ class Tpcc:
     def check(self, url: str) -> None:
         run(*self.command("check", url))
 
-    def run(self, urls: str, seconds: int, ramp: int = 0, seed: int = 1, protocol: str = "prepared") -> Mapping[str, Any]:
-        flags = ["--duration", f"{seconds}s", "--ramp", f"{ramp}s", "--seed", seed, "--protocol", protocol, "--json"]
+    def run(self, urls: str, seconds: int, ramp: int = 0, seed: int = 1, form: str = "prepared") -> Mapping[str, Any]:
+        flags = ["--duration", f"{seconds}s", "--ramp", f"{ramp}s", "--seed", seed, self.FORMS[form], "--json"]
         return dict(json.loads(run(*self.command("run", urls, *flags))))
 
     def run_beside(self, urls: str, work: Callable[[], object]) -> tuple[float, Mapping[str, Any]]:

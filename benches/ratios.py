@@ -4,7 +4,7 @@
     benches/ratios.py [--warehouses 10] [--scale 10] [--clients 8] [--seconds 15] [--ramp 15] [--runs 3] [--only ROW,...]
     benches/ratios.py --against QUORATE [...]
 
-    single, repl              TPC-C on one node, and on three; as text and prepared
+    single, repl              TPC-C on one node, and on three; prepared, as text, and by procedures
     spread                    TPC-C with clients on all three nodes, against clients on one
     simple-update, tpcb-like  pgbench, prepared, each table in ranges of its own
     one-client, points        tpcb-like with one client; pgbench's reads by key
@@ -92,8 +92,8 @@ def warming(turn: int) -> int:
     return options.ramp if turn == 1 else options.ramp // 5
 
 
-def orders(urls: str, seed: int, ramp: int, protocol: str = "prepared", seconds: int = options.seconds) -> Work:
-    report = tpcc.run(urls, seconds, ramp, seed, protocol)
+def orders(urls: str, seed: int, ramp: int, form: str = "prepared", seconds: int = options.seconds) -> Work:
+    report = tpcc.run(urls, seconds, ramp, seed, form)
     return report["nopm"], report["new_orders"][0]
 
 
@@ -114,7 +114,8 @@ def compare_tpcc(row: str, nodes: int) -> None:
             for side in PEER, QUORATE:
                 url = entry(systems[side]).url()
                 turns.take(f"{row} prepared", side, systems[side], partial(orders, url, turn, warming(turn)))
-                turns.take(f"{row} simple", side, systems[side], partial(orders, url, turn, options.ramp // 5, "simple"))
+                for form in "simple", "procedures":
+                    turns.take(f"{row} {form}", side, systems[side], partial(orders, url, turn, options.ramp // 5, form))
         tpcc.check(cluster[1].url())
     turns.emit()
 

@@ -188,7 +188,7 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--only", type=lambda names: names.split(","), default=[], metavar="A,B")
     parser.add_argument("--skip", type=lambda names: names.split(","), default=[], metavar="A,B")
     parser.add_argument("--timeout", type=int, default=60, metavar="SECONDS", help="of one statement")
-    parser.add_argument("--budget", type=float, default=0.12, metavar="SECONDS", help="of CPU after which a query is not repeated")
+    parser.add_argument("--budget", type=float, default=1, metavar="SECONDS", help="of CPU after which a query is not repeated")
     parser.add_argument("--first-run", action="store_true", help="measure each query once, right after a start of the servers")
     parser.add_argument("--duckdb", action="store_true", help="also run TPC-H on DuckDB; needs `pip install duckdb`")
     parser.add_argument("--json", type=Path, metavar="FILE", help="also gets the figures")

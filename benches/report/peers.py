@@ -23,8 +23,11 @@ def transactions(results: Results) -> Rows:
 
     return {
         "single": rates("TPC-C, one node", "tpcc", "single prepared"),
-        "text": rates("TPC-C, one node, statements as text", "tpcc", "single simple"),
+        "single text": rates("TPC-C, one node, statements as text", "tpcc", "single simple"),
+        "single procedures": rates("TPC-C, one node, procedures", "tpcc", "single procedures"),
         "replicated": rates("TPC-C, three nodes", "tpcc-replicated", "repl prepared"),
+        "replicated text": rates("TPC-C, three nodes, statements as text", "tpcc-replicated", "repl simple"),
+        "replicated procedures": rates("TPC-C, three nodes, procedures", "tpcc-replicated", "repl procedures"),
         "tpcb": rates("pgbench, tpcb-like", "pgbench", "tpcb-like prepared"),
         "one client": rates("pgbench, tpcb-like, one client", "pgbench", "one-client prepared"),
         "reads": rates("pgbench, reads by key", "pgbench", "points prepared"),

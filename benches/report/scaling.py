@@ -11,7 +11,7 @@ under full load. Linear growth would give every node the capacity that it has in
 
 from typing import Any
 
-from figures import Speed, duration, table
+from figures import Speed, digits, table
 from results import Results
 
 WORKLOADS = {
@@ -22,42 +22,44 @@ WORKLOADS = {
 }
 
 
-def by_size(results: Results, workload: str) -> list[dict[str, Any]]:
-    """The results of `quorate bench scale` for each size of the cluster, the smallest first."""
-    found = [result for result in results.one("scale")["results"] if result["workload"] == workload]
-    if not found or any(result["capacity"] is None for result in found):
-        raise SystemExit(f"the part scale has no capacity for: {workload}")
-    return sorted(found, key=lambda result: result["nodes"])
+def by_cluster(results: Results, workload: str) -> dict[str, dict[str, Any]]:
+    """The results of `quorate bench scale` by the names of the clusters, in the order of the run."""
+    # The page states this limit.
+    run = results.one("scale", cpu_limit=0.14)
+    found = {result["cluster"]: result for result in run["results"] if result["workload"] == workload}
+    if not {"1 node", "3 nodes", "9 nodes"} <= set(found) or any(result["gain"] is None for result in found.values()):
+        raise SystemExit(f"the part scale lacks a gain for: {workload}")
+    return found
 
 
-def capacity(result: dict[str, Any]) -> str:
-    # The partitioned tables of one node are compared with its plain ones, so only the others are the baseline itself.
-    return "1" if result["nodes"] == 1 and result["workload"] != "partitioned" else str(Speed([result["capacity"]]))
+def gain(result: dict[str, Any]) -> str:
+    """The clusters are measured minutes apart, so the spread of one cluster's runs would understate the noise."""
+    return "1" if result["cluster"] == "baseline" else str(Speed([result["gain"]]))
 
 
 def processes(results: Results) -> str:
     rows = [
         [
             name,
-            str(result["nodes"]),
-            capacity(result),
-            duration(result["busiest_cpu_microseconds"] / 1e6),
+            "1 of 0.5.0" if cluster == "baseline" else str(result["nodes"]),
+            digits(result["transactions_per_second"]),
+            gain(result),
+            f"{100 * result['share_of_cpu_limit']:.0f} %",
             f"{result['busiest_over_mean']:.2f}",
             f"{result['counts']['remote_requests']:.2f}",
-            f"{result['counts']['written_ranges']:.2f}",
             "not at rest" if result["seconds_to_rest"] is None else f"{result['seconds_to_rest']} s",
             str(result["moved_ranges"]),
         ]
         for workload, name in WORKLOADS.items()
-        for result in by_size(results, workload)
+        for cluster, result in by_cluster(results, workload).items()
     ]
-    return table(["", "nodes", "capacity", "CPU", "imbalance", "remote requests", "ranges written", "placed after", "later moves"], rows)
+    return table(["", "nodes", "rate", "gain", "limit used", "imbalance", "remote requests", "placed after", "later moves"], rows)
 
 
 def real_growth(results: Results) -> str:
     """The gain of the partitioned workload from three processes to nine, as a share of linear growth."""
-    capacities = {result["nodes"]: result["capacity"] for result in by_size(results, "partitioned")}
-    return f"{100 * capacities[9] / (3 * capacities[3]):.0f} %"
+    found = by_cluster(results, "partitioned")
+    return f"{100 * found['9 nodes']['gain'] / (3 * found['3 nodes']['gain']):.0f} %"
 
 
 def simulated(results: Results) -> str:

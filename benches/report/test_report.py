@@ -94,7 +94,8 @@ class Report(unittest.TestCase):
             "| web shop, the worst query (`slow`) | 200 ms | 400 ms | 0.50 | none | slower |",
             "| web shop | 1 | 1 | 1 |",
             "| new orders a minute | 6,350 | 6,750 |",
-            "| new orders, plain tables | 9 | 1.20, a tie | 2.50 ms | 1.20 | 1.60 | 1.10 | not at rest | 5 |",
+            "| new orders, plain tables | 1 of 0.5.0 | 100 | 1 | 90 % | 1.20 | 1.60 | 58 s | 0 |",
+            "| new orders, plain tables | 9 | 120 | 1.20, a tie | 90 % | 1.20 | 1.60 | not at rest | 5 |",
             "| 100 | 80 % | 1.25 | 1.70 | 1.10 | 120 s |",
             "| replicas on each node in the end | 236 to 245 |",
             "| its link to one other node is cut | 1 s | 0.97 | 0 |",
@@ -173,7 +174,8 @@ class Report(unittest.TestCase):
         text = (self.root / "README.md").read_text()
         self.assertRegex(text, rf"(?s)^before\n{readme.BEGIN}\n.*2 cores \(Sample\).*\n{readme.END}\nafter\n$")
         self.assertNotIn("old figures", text)
-        self.assertIn("on one node, against PostgreSQL | 0.96 (0.84 to 1.25), a tie |", text)
+        self.assertIn("on one node, against PostgreSQL | 0.96 (0.84 to 1.25), a tie | 1.5 |", text)
+        self.assertIn("updates by key on 9 nodes, against the same | 1.25, a tie | 3.2 |", text)
         self.assertIn("reads by key on three nodes, against the same | 0.50 (0.45 to 0.55) |", text)
         self.assertIn("worst of 5 queries by CPU time, against PostgreSQL | 0.25 |", text)
         self.assertIn("a sick node or a cut link | 10 s |", text)
