@@ -5,14 +5,8 @@
 
 The first folder has the results, whose parts must all have passed. The second gets performance.svg, and performance.md,
 which is page.md with its figures filled in. If that folder is docs, README.md is updated in place. Any other folder gets a copy of it.
-
-To measure only sysbench, on any binary, and replace only its section of docs/performance.md:
-
-    { benches/machine.py && QUORATE=PATH benches/sysbench.py; } >FILE
-    benches/report/main.py --sysbench FILE 'the release build of commit `COMMIT`'
 """
 
-import re
 import sys
 from pathlib import Path
 from string import Template
@@ -24,11 +18,10 @@ import peers
 import readme
 import scaling
 from figures import TIE_FACTOR, Comparison, compared, duration
-from results import Results, ResultsFile
+from results import Results
 
 PAGE = Path(__file__).with_name("page.md")
 ROOT = Path(__file__).resolve().parents[2]
-SYSBENCH_SECTION = re.compile(r"^## sysbench\n.*?(?=^## )", re.MULTILINE | re.DOTALL)
 
 # By the name of a table in the page: the peer, the title in the chart, and the reader of the rows.
 COMPARISONS = {
@@ -67,20 +60,6 @@ def describe_machine(results: Results) -> tuple[str, str]:
     return f"{host['cores']} cores ({host['model']}) and {host['memory_gib']} GiB of memory", duration(host["sync_seconds"])
 
 
-def replace_sysbench(results: Results, build: str, page: Path) -> None:
-    """Leaves the rest of the page alone, so the section names its own build and machine."""
-    machine, sync_time = describe_machine(results)
-    (template,) = SYSBENCH_SECTION.findall(PAGE.read_text())
-    section = Template(template).substitute(sysbench=compared("PostgreSQL", list(peers.sysbench(results).values())))
-    origin = (
-        f"These figures are not in the chart. They were measured apart from the others, on {build}.\n"
-        f"The machine had {machine}. Its disk took {sync_time} to append and sync 4 KiB.\n\n"
-    )
-    before, after = SYSBENCH_SECTION.split(page.read_text())
-    page.write_text(before + section + origin + after)
-    print(f"the section on sysbench is in {page}")
-
-
 def main(results: Results, target: Path, root: Path = ROOT) -> None:
     figures = {name: read(results) for name, read in OTHERS.items()}
     groups: dict[str, list[Comparison]] = {}
@@ -104,9 +83,7 @@ def main(results: Results, target: Path, root: Path = ROOT) -> None:
 
 if __name__ == "__main__":
     match sys.argv[1:]:
-        case ["--sysbench", file, build]:
-            replace_sysbench(ResultsFile(Path(file)), build, ROOT / "docs/performance.md")
-        case [folder, target] if folder != "--sysbench":
+        case [folder, target]:
             main(Results(Path(folder)), Path(target))
         case _:
             sys.exit(__doc__)

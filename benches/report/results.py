@@ -67,14 +67,3 @@ class Results:
         if others:
             raise SystemExit(f"the part {part} has several results named {name}")
         return first
-
-
-class ResultsFile(Results):
-    """The output of scripts that ran outside of `benches/run`, all in one file."""
-
-    def __init__(self, file: Path) -> None:
-        super().__init__(file.parent)
-        self.file = file
-
-    def records(self, part: str) -> list[Record]:
-        return read_records(part, self.file)

@@ -13,7 +13,7 @@ import chart
 import main
 import readme
 from figures import Speed, times
-from results import Results, ResultsFile
+from results import Results
 
 _, *SECTIONS = re.split(r"^== (\S+)\n", Path(__file__).with_name("samples.txt").read_text(), flags=re.MULTILINE)
 SAMPLES = dict(zip(SECTIONS[::2], SECTIONS[1::2], strict=True))
@@ -66,14 +66,6 @@ class Report(unittest.TestCase):
         with redirect_stdout(io.StringIO()):
             main.main(results, target, self.root)
         return results
-
-    def replace_sysbench(self, text: str, build: str) -> str:
-        """Returns the page."""
-        file, page = self.root / "alone.jsonl", self.docs / "performance.md"
-        file.write_text(SAMPLES["machine"].replace("Sample", "Other") + text)
-        with redirect_stdout(io.StringIO()):
-            main.replace_sysbench(ResultsFile(file), build, page)
-        return page.read_text()
 
     def assert_refused(self, reason: str) -> None:
         with self.assertRaisesRegex(SystemExit, reason):
@@ -146,22 +138,11 @@ class Report(unittest.TestCase):
         self.write(self.docs)
         self.assertIn("from commit `two` instead: `machine`.\n", (self.docs / "performance.md").read_text())
 
-    def test_sysbench_alone_replaces_only_its_section_and_names_its_origin(self) -> None:
-        self.write(self.docs)
-        old = (self.docs / "performance.md").read_text()
-        self.replace_sysbench(SAMPLES["sysbench"], "the first build")
-        new = self.replace_sysbench(SAMPLES["sysbench"].replace("15000.0", "16000.0"), "the second build")
-        self.assertEqual(main.SYSBENCH_SECTION.split(new), main.SYSBENCH_SECTION.split(old))
-        (section,) = main.SYSBENCH_SECTION.findall(new)
-        self.assertIn("| `oltp_point_select`, three nodes | 30,000 | 16,000 | 0.53 |", section)
-        self.assertIn("on the second build.\nThe machine had 2 cores (Other)", section)
-        self.assertNotIn("the first build", section)
-
     def test_a_short_or_unfinished_run_of_sysbench_is_an_error(self) -> None:
         whole = SAMPLES["sysbench"]
         for text in whole.replace('"seconds": 4', '"seconds": 1'), whole.replace('"turns": 5', '"turns": 3'), whole.splitlines()[0]:
-            with self.assertRaisesRegex(SystemExit, "sysbench has no result like"):
-                self.replace_sysbench(text, "a build")
+            self.put("sysbench", text)
+            self.assert_refused("sysbench has no result like")
 
     def test_all_parts_must_have_passed(self) -> None:
         self.put("idle", SAMPLES["idle"], "FAILED\tone")
