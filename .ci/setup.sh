@@ -8,7 +8,7 @@
 unset CARGO_TARGET_DIR
 export CARGO_TERM_COLOR=never CARGO_INCREMENTAL=0 QUORATE=$PWD/target/release/quorate
 export CACHE=${RELEASE_CACHE:-/var/tmp/quorate-release}
-export PGVECTOR=$CACHE/conda/bin QUORATE_RELEASES=$PWD/target/releases
+export PGVECTOR=$CACHE/conda/bin
 scratch=$CACHE/tmp
 
 version() { # the commit, and a checksum of any changes
@@ -34,4 +34,3 @@ stage setup 3
 part testers 'build debian' 'cargo build --release --locked --package quorate-cli --package quorate-tests --package quorate-bench \
   --features quorate-bench/embedded --bin differ --bin simulate --bin embedded'
 part python debian 'python3 -m venv $CACHE/python; $CACHE/python/bin/pip install --quiet "psycopg[binary,pool]>=3.3,<4" "tpchgen-cli==2.*"'
-part old-programs debian 'tests/released/binaries.sh $QUORATE_RELEASES'

@@ -53,7 +53,7 @@ try() { # PREFIX
 
   # The shell needs no server.
   printf 'n\n6\n7\n' >numbers.csv
-  [ "$(quorate sql -q --format csv numbers.csv <<<'SELECT sum(n) FROM numbers;')" = $'sum\n13' ] || fail 'the shell has failed'
+  quorate sql -q --format csv numbers.csv <<<'SELECT sum(n) FROM numbers;' | diff - <(printf 'sum\n13\n')
 
   start quorate start /var/lib/quorate
   stop

@@ -41,7 +41,8 @@ def cluster_rows(results: Results) -> list[list[str]]:
     for workload, work, aim in (
         ("reads", "reads by key on 9 nodes, against one node of 0.5.0", "2.2"),
         ("updates", "updates by key on 9 nodes, against the same", "3.2"),
-        ("partitioned", "new orders on 9 nodes with partitioned tables, against the same", NO_AIM),
+        ("plain", "new orders on 9 nodes, against the same", NO_AIM),
+        ("partitioned", "those new orders in partitioned tables", NO_AIM),
     ):
         largest = scaling.by_cluster(results, workload)["9 nodes"]
         remark = ", while ranges still moved" if largest["seconds_to_rest"] is None else ""
@@ -60,7 +61,8 @@ def block(results: Results, machine: str) -> str:
         "tell from noise. For the rates of 9 nodes, each node was limited to 0.14 cores, which flatters them.\n"
         "[Performance](docs/performance.md) has the method and all other figures."
     )
-    return f"{introduction}\n\n{table(['', 'Quorate', 'our aim'], speed_rows(results) + cluster_rows(results))}"
+    rows = speed_rows(results) + cluster_rows(results)
+    return f"{introduction}\n\n{table(['', 'Quorate', 'our aim'], rows)}"
 
 
 def with_block(readme: str, figures: str) -> str:

@@ -53,7 +53,8 @@ def processes(results: Results) -> str:
         for workload, name in WORKLOADS.items()
         for cluster, result in by_cluster(results, workload).items()
     ]
-    return table(["", "nodes", "rate", "gain", "limit used", "imbalance", "remote requests", "placed after", "later moves"], rows)
+    head = ["", "nodes", "rate", "gain", "limit used", "imbalance", "remote requests", "placed after", "later moves"]
+    return table(head, rows)
 
 
 def real_growth(results: Results) -> str:

@@ -1,9 +1,10 @@
-//! `quorate bench scale`. Its times and capacities depend on the machine, so the tests look only at counts.
+//! `quorate bench scale`. Its times and capacities depend on the machine, so the tests look only at counts and limits.
 
 use crate::nodes::WatchedNode;
 use crate::support::run;
 use serde_json::Value;
 use std::path::Path;
+use std::process::Command;
 
 const QUICK: &str = "bench scale -q --shrink 1000 --clients 1 --runs 1 --duration 300ms --calm 0s";
 
@@ -51,21 +52,49 @@ fn cpu_controller() -> Option<&'static str> {
 
 #[test]
 #[ignore = "slow: .ci/run runs it"]
-fn a_node_keeps_its_cpu_limit_unless_the_machine_refuses_one() {
-    let flags = "bench scale -q --shrink 1000 --runs 1 --duration 2s --calm 0s --nodes 1 --only updates --json";
-    let ran = run(flags.split(' ').chain(["--cpu-limit", "0.1"]));
+fn nodes_keep_their_cpu_limit_unless_the_machine_refuses_one() {
+    let flags = "bench scale -q --shrink 1000 --runs 1 --duration 2s --calm 0s --only updates --cpu-limit 0.1";
     let Some(controller) = cpu_controller() else {
+        let ran = run(flags.split(' '));
         assert!(ran.code == 1 && ran.err.contains("--cpu-limit needs root"), "{ran:?}");
         return;
     };
+    let groups = || Vec::from_iter(std::fs::read_dir(controller).unwrap().map(|entry| entry.unwrap().file_name()));
+    let groups_before = groups();
+    let ran = run(flags.split(' ').chain(["--nodes", "1,2"]));
     assert_eq!(ran.code, 0, "{}", ran.err);
-    let report: Value = serde_json::from_str(&ran.out).unwrap();
-    let result = &report["results"][0];
-    assert_eq!(result["gain"], 1.0, "{report}");
-    // Without the limit, the node would use several times as much.
-    assert!(result["share_of_cpu_limit"].as_f64().unwrap() < 1.5, "{report}");
-    let mut names = std::fs::read_dir(controller).unwrap().map(|entry| entry.unwrap().file_name());
-    assert_eq!(names.find(|name| name.to_string_lossy().starts_with("quorate-scale-")), None);
+
+    let row_of = |table: &str| -> Vec<f64> {
+        let row = ran.out.lines().skip_while(|line| !line.starts_with(table)).nth(1).unwrap();
+        row.split_whitespace().filter_map(|word| word.parse().ok()).collect()
+    };
+    let rates = row_of("transactions a second");
+    // The printed rates are rounded to whole numbers, and the gain to hundredths.
+    let gains = (rates[1] - 0.5) / (rates[0] + 0.5) - 0.01..(rates[1] + 0.5) / (rates[0] - 0.5) + 0.01;
+    assert!(gains.contains(&row_of("gain")[1]), "{}", ran.out);
+    // Without the limit, a node would use several times as much.
+    assert!(row_of("share of the limit used").iter().all(|share| (0.05..1.5).contains(share)), "{}", ran.out);
+    assert!(groups().iter().all(|group| groups_before.contains(group)), "a control group is left");
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn a_hangup_stops_its_nodes_and_removes_their_data() {
+    let folder = tempfile::tempdir().unwrap();
+    // The tests themselves may run under `nohup`.
+    let mut benchmark = Command::new("env")
+        .args(["--default-signal=HUP", env!("CARGO_BIN_EXE_quorate"), "bench", "scale", "-q", "--dir"])
+        .arg(folder.path())
+        .spawn()
+        .unwrap();
+    let has_data = || std::fs::read_dir(&folder).unwrap().next().is_some();
+    while !has_data() {
+        assert_eq!(benchmark.try_wait().unwrap(), None);
+        std::thread::yield_now();
+    }
+    assert!(Command::new("kill").args(["-HUP", &benchmark.id().to_string()]).status().unwrap().success());
+    assert_eq!(benchmark.wait().unwrap().code(), Some(130));
+    assert!(!has_data());
 }
 
 #[test]

@@ -17,7 +17,9 @@ check() {
 }
 roll() { # PROGRAM [FLAG...]: restarts one node after the other with it
   local before n
-  before=$(version 1) quorate=$1
+  before=$(version 1)
+  # The functions of nodes.sh start this program from now on.
+  quorate=$1
   for n in 1 2 3; do
     [ "$(version "$n")" = "$before" ] || fail "the version has changed before node $n was restarted"
     stop "$n"

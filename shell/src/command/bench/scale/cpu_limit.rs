@@ -13,6 +13,8 @@ const CGROUP_ROOT: &str = "/sys/fs/cgroup";
 const PERIOD_MICROS: u32 = 20_000;
 /// In cores. The kernel grants no quota below a millisecond.
 const VALID_LIMITS: RangeInclusive<f64> = 0.05..=1_024.0;
+const REQUIREMENTS: &str = "--cpu-limit needs root, and Linux with the controller `cpu` of control groups. \
+    With version 2 of these, /sys/fs/cgroup/cgroup.subtree_control must list it.";
 
 /// Parses a limit in cores.
 pub(super) fn parse(text: &str) -> Result<f64, String> {
@@ -50,7 +52,7 @@ impl ControlGroup {
     pub(super) fn create(name: &str, process: u32) -> Result<ControlGroup, Failure> {
         ControlGroup::create_below(Path::new(CGROUP_ROOT), name, process).map_err(|error| {
             Failure::new(ExitStatus::Failed, format!("cannot limit the CPU time of a node in {CGROUP_ROOT}: {error}"))
-                .with_hint("--cpu-limit needs root, and Linux with the controller `cpu` of control groups.")
+                .with_hint(REQUIREMENTS)
         })
     }
 

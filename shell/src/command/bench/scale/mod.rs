@@ -86,7 +86,9 @@ pub(super) struct ScaleArgs {
         help_heading = "Workload"
     )]
     shrink: u32,
-    /// Clients on each node [default: 16, and 4 for new orders; more under --cpu-limit]
+    /// Clients on each node [default: 16; 4 for new orders]
+    ///
+    /// Under --cpu-limit the defaults are 96 for reads, 64 for updates and 8 for new orders.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=900), help_heading = "Workload")]
     clients: Option<u16>,
     /// Order lines that another warehouse supplies

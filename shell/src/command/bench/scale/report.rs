@@ -22,7 +22,7 @@ const CAPACITY_NOTE: &str = "Against the first column with plain tables, if each
 const GAIN_NOTE: &str = "\
 The gain is the rate over that of the first column with plain tables. It flatters larger clusters: a limited node runs
 in bursts, and so batches more than a machine of its own would, and no message crosses a network.
-If the nodes used far less than their limit, the clients were too few or the load was uneven.";
+The share leaves out the idle cost. Far below 1, it means that the clients were too few or the load was uneven.";
 
 /// One workload on one cluster.
 pub(super) struct ReportEntry {
