@@ -1,10 +1,12 @@
 #!/usr/bin/env -S python3 -B
 """Writes the page of figures, its chart and README's figures from a run of `benches/run`.
 
-    benches/report/main.py target/benches docs
+    benches/report/main.py target/benches docs [PART...]
 
 The first folder has the results, whose parts must all have passed. The second gets performance.svg, and performance.md,
 which is page.md with its figures filled in. If that folder is docs, README.md is updated in place. Any other folder gets a copy of it.
+
+Each PART has failed only by missing an aim. Its figures are published, and the page names the miss.
 """
 
 import sys
@@ -83,7 +85,7 @@ def main(results: Results, target: Path, root: Path = ROOT) -> None:
 
 if __name__ == "__main__":
     match sys.argv[1:]:
-        case [folder, target]:
-            main(Results(Path(folder)), Path(target))
+        case [folder, target, *missed]:
+            main(Results(Path(folder), missed), Path(target))
         case _:
             sys.exit(__doc__)

@@ -20,11 +20,11 @@ def speed_rows(results: Results) -> list[list[str]]:
     count = sum(len(peers.query_times(results, suite)) for suite in peers.SUITES)
     speeds = [
         ("TPC-C at SERIALIZABLE on one node, against PostgreSQL", transactions["single"], "1.5"),
-        ("the same by procedures", transactions["single procedures"], "1.5"),
+        ("that TPC-C with procedures on both", transactions["single procedures"], "1.5"),
         ("TPC-C on three nodes, against PostgreSQL with two standbys", transactions["replicated"], "1.25"),
-        ("the same by procedures", transactions["replicated procedures"], "1.3"),
+        ("that TPC-C with procedures on both", transactions["replicated procedures"], "1.3"),
         ("sysbench's reads and writes on one node, against PostgreSQL", sysbench["oltp_read_write, one node"], "1.15"),
-        ("the same on three nodes, against PostgreSQL with two standbys", sysbench["oltp_read_write, three nodes"], "0.85"),
+        ("those on three nodes, against PostgreSQL with two standbys", sysbench["oltp_read_write, three nodes"], "0.85"),
         ("sysbench's reads by key on three nodes, against the same", sysbench["oltp_point_select, three nodes"], "0.7"),
         ("TPC-H's queries by CPU time, in the mean, against PostgreSQL", queries["tpch"], "2.5"),
         (f"Quorate's worst of {count} queries by CPU time, against PostgreSQL", worst, NO_AIM),

@@ -2,6 +2,7 @@
 
 import json
 from collections import Counter
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -29,10 +30,11 @@ def read_records(part: str, file: Path) -> list[Record]:
 
 
 class Results:
-    """The results of a run's parts. Every part that is read must have passed."""
+    """The results of a run's parts. Every part that is read must have passed, or be among those that `missed` an aim."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, missed: Sequence[str] = ()) -> None:
         self.folder = folder
+        self.missed = missed
         # The commit of each part that has been read.
         self.commits: dict[str, str] = {}
 
@@ -41,17 +43,22 @@ class Results:
         if not result.exists():
             raise SystemExit(f"the part {part} has not run")
         outcome, self.commits[part], *_ = result.read_text().split("\t")
-        if outcome != "passed":
+        if part in self.missed:
+            if outcome != "FAILED":
+                raise SystemExit(f"the part {part} has missed no aim")
+        elif outcome != "passed":
             raise SystemExit(f"the part {part} has not passed")
         return read_records(part, self.folder / f"{part}.jsonl")
 
     def origin(self) -> str:
-        """Names the commit of most parts that have been read, and every part that ran on another."""
+        """Names the commit of most parts that have been read, every part that ran on another, and the misses."""
         usual, *others = (commit for commit, _ in Counter(self.commits.values()).most_common())
         text = f"commit `{usual}`"
         for other in others:
             parts = ", ".join(f"`{part}`" for part, commit in sorted(self.commits.items()) if commit == other)
             text += f". These parts of the run are from commit `{other}` instead: {parts}"
+        for part in self.missed:
+            text += f". The benchmark `{part}` missed its aim in this run"
         return text
 
     def all(self, part: str, name: str | None = None, **fields: object) -> list[Record]:

@@ -61,8 +61,8 @@ class Report(unittest.TestCase):
         (self.run_folder / f"{part}.jsonl").write_text(text)
         (self.run_folder / f"{part}.result").write_text(f"{result}\t1\t1\n")
 
-    def write(self, target: Path) -> Results:
-        results = Results(self.run_folder)
+    def write(self, target: Path, *missed: str) -> Results:
+        results = Results(self.run_folder, missed)
         with redirect_stdout(io.StringIO()):
             main.main(results, target, self.root)
         return results
@@ -149,6 +149,13 @@ class Report(unittest.TestCase):
         self.assert_refused("idle has not passed")
         (self.run_folder / "idle.result").unlink()
         self.assert_refused("idle has not run")
+
+    def test_a_missed_aim_is_published_only_with_a_remark(self) -> None:
+        with self.assertRaisesRegex(SystemExit, "overload has missed no aim"):
+            self.write(self.docs, "overload")
+        self.put("overload", SAMPLES["overload"], "FAILED\tone")
+        self.write(self.docs, "overload")
+        self.assertIn("The benchmark `overload` missed its aim", (self.docs / "performance.md").read_text())
 
     def test_only_the_block_of_the_readme_changes(self) -> None:
         self.write(self.docs)
