@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A real Prometheus scrapes three nodes on loopback, with the rules of ops/alerts.yaml. They must be silent at first, then fire
-# for a backup that is two days old, and for a starved and a killed node. Takes about four minutes; needs micromamba, faketime and curl.
+# for a backup that is two days old, and for a starved and a killed node. Takes about four minutes; needs Debian, micromamba, faketime and curl.
 # Before that, promtool tries the rules on the outages of tests/deploy/alerts.yaml.
 #
 # QUORATE=PATH runs another binary than that of this source, PROMETHEUS=DIR takes an installed Prometheus. Ports: PORT to PORT+3.
@@ -14,7 +14,10 @@ trap 'jobs -p | xargs -r kill; jobs -p | xargs -r kill -CONT 2>/dev/null || true
 cd "$work"
 tools=${PROMETHEUS:-$work/prometheus}
 [ -d "$tools" ] || micromamba create --quiet --yes --prefix "$tools" --channel conda-forge prometheus
-"$tools/bin/promtool" test rules "$top/tests/deploy/alerts.yaml"
+# conda-forge's package lacks promtool. Debian's is only unpacked, since installing it would start a server.
+apt-get -qq download prometheus
+dpkg-deb --extract prometheus_*.deb debian
+debian/usr/bin/promtool test rules "$top/tests/deploy/alerts.yaml"
 
 await() { # WHAT COMMAND...
   for _ in $(seq 300); do
