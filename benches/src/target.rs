@@ -45,6 +45,11 @@ impl TargetError {
     pub fn is_ambiguous(&self) -> bool {
         matches!(self.sqlstate.as_str(), "40003" | "08007" | "08006" | "08000")
     }
+
+    /// Whether the server cannot be reached, has ended the connection, or is starting or stopping.
+    pub(crate) fn is_connection_failure(&self) -> bool {
+        self.sqlstate.starts_with("08") || self.sqlstate.starts_with("57P")
+    }
 }
 
 impl fmt::Display for TargetError {

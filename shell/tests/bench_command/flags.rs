@@ -63,6 +63,20 @@ async fn a_run_fits_its_flags_to_the_data() {
 }
 
 #[tokio::test]
+async fn a_spare_url_may_be_down_when_a_run_begins() {
+    let (_folder, server) = start_server().await;
+    load_small(&server.url(), 1, SchemaLayout::Plain).await;
+    // A socket that is bound but does not listen refuses connections, and keeps other tests off its port.
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let spare = format!("postgres://root@{}/postgres", socket.local_addr().unwrap());
+    // The run gets as far as its verdict.
+    let ran = bench(&format!("{EMPTY_RUN} --clients 1 --url {},{spare}", server.url()), 4, "running on");
+    assert!(ran.out.contains("no new-order committed"), "{ran:?}");
+    bench(&format!("{EMPTY_RUN} --url {spare},{}", server.url()), 3, "cannot connect");
+}
+
+#[tokio::test]
 async fn the_second_database_keeps_its_tables_and_its_password() {
     let (_folder, server) = start_server().await;
     execute(&server.url(), "CREATE DATABASE shop").await;

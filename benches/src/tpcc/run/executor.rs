@@ -194,7 +194,7 @@ impl Executor {
 
     async fn give_up(&self, slot: &mut Slot, input: &TransactionInput, error: &TargetError, sent_commit: bool) {
         tracing::debug!(kind = input.kind().name(), %error, "given up");
-        let is_lost = error.sqlstate.starts_with("08") || error.sqlstate.starts_with("57P");
+        let is_lost = error.is_connection_failure();
         let may_have_committed = sent_commit && (is_lost || error.is_ambiguous());
         self.recorder.lock().record_error(input.kind(), error, may_have_committed);
 
