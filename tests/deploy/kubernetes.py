@@ -61,15 +61,18 @@ class Kubernetes:
             # No controller would lift the taint of a new machine.
             "--disable-admission-plugins=TaintNodesByCondition",
         )
-        until("the API server runs", self.is_up)
+        # The controller manager exits unless the server is healthy within ten seconds, and the server answers long before it is.
+        until("the API server is ready", self.is_ready)
         client = [f"--kubeconfig={kubeconfig}", "--secure-port=0", "--leader-elect=false"]
         launch("kube-controller-manager", *client, f"--controllers={CONTROLLERS}")
         launch("kube-scheduler", *client)
         until("the controllers run", lambda: self.items(f"{CORE}/serviceaccounts"))
 
-    def is_up(self) -> bool:
+    def is_ready(self) -> bool:
+        request = urllib.request.Request(f"{SERVER}/readyz", headers={"Authorization": f"Bearer {self.token}"})
         try:
-            return bool(self.call("GET", CORE))
+            with urllib.request.urlopen(request, context=self.tls, timeout=60):
+                return bool(self.call("GET", CORE))
         except OSError:
             return False
 
