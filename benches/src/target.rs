@@ -3,6 +3,8 @@
 use parking_lot::Mutex;
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::timeout;
 
 mod embedded;
 mod postgres;
@@ -11,6 +13,9 @@ mod wire;
 pub use embedded::EmbeddedTarget;
 pub use postgres::{ByteStream, DialedConnection, PostgresTarget, QueryProtocol, TargetDialer, TlsTarget};
 pub use value::{Cell, Decimal, Param, Row};
+
+/// The time after which the driver tries the next node. The first connections of a run have no limit.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A statement of a workload, with `$1`-style parameters. Prepared once per connection where the protocol can.
 #[derive(Debug, PartialEq, Eq)]
@@ -46,7 +51,7 @@ impl TargetError {
         matches!(self.sqlstate.as_str(), "40003" | "08007" | "08006" | "08000")
     }
 
-    /// Whether the server cannot be reached, has ended the connection, or is starting or stopping.
+    /// Whether no session could be had or kept: the server is down, starting or stopping, or the handshake has failed.
     pub(crate) fn is_connection_failure(&self) -> bool {
         self.sqlstate.starts_with("08") || self.sqlstate.starts_with("57P")
     }
@@ -123,6 +128,14 @@ pub trait Target: Send + Sync {
 
     /// One line for reports.
     fn describe(&self) -> String;
+}
+
+/// Gives up on a node that neither accepts nor refuses a connection.
+pub(crate) async fn connect_in_time(
+    connecting: impl Future<Output = Result<Box<dyn Connection>, TargetError>>,
+) -> Result<Box<dyn Connection>, TargetError> {
+    let silence = |_| TargetError::new("08001", format!("no connection within {CONNECT_TIMEOUT:?}"));
+    timeout(CONNECT_TIMEOUT, connecting).await.map_err(silence)?
 }
 
 /// One session.

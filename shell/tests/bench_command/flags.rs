@@ -70,8 +70,11 @@ async fn a_spare_url_may_be_down_when_a_run_begins() {
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let spare = format!("postgres://root@{}/postgres", socket.local_addr().unwrap());
+    let urls = format!("--url {},{spare}", server.url());
+    // A load needs every server, and fails before it drops the loaded data.
+    bench(&format!("init {urls}"), 3, "cannot connect");
     // The run gets as far as its verdict.
-    let ran = bench(&format!("{EMPTY_RUN} --clients 1 --url {},{spare}", server.url()), 4, "running on");
+    let ran = bench(&format!("{EMPTY_RUN} --clients 1 {urls}"), 4, "warning: URL number 2 cannot be used yet");
     assert!(ran.out.contains("no new-order committed"), "{ran:?}");
     bench(&format!("{EMPTY_RUN} --url {spare},{}", server.url()), 3, "cannot connect");
 }

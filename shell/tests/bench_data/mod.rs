@@ -3,6 +3,7 @@
 mod acid;
 mod check;
 mod command;
+mod guard;
 mod load;
 
 use crate::nodes::restartable;

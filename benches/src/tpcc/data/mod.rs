@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `schema.rs` | declares the tables |
 //! | `ownership.rs` | tells them from a user's, and drops them |
+//! | `guard.rs` | makes that check for a server that comes up during a run |
 //! | `load.rs` | takes one or several drivers through a load |
 //! | `population.rs` | makes the rows |
 //! | `record.rs` | keeps the parameters and the state of the load with the data |
@@ -15,6 +16,7 @@
 
 mod acid;
 mod check;
+mod guard;
 mod load;
 mod ownership;
 mod population;
@@ -23,6 +25,7 @@ mod schema;
 
 pub use acid::{AcidTestResult, test_acid};
 pub use check::{ConsistencyCondition, TransactionCounts, check};
+pub use guard::GuardedTarget;
 pub(crate) use load::load_sized;
 pub use load::{LoadPlan, analyze, load, load_with_layout};
 pub use ownership::{

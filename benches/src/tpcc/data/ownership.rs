@@ -64,24 +64,22 @@ pub fn is_refusal(error: &TargetError) -> bool {
     [DUPLICATE_TABLE, DUPLICATE_FUNCTION, DEPENDENT_OBJECTS_STILL_EXIST].contains(&error.sqlstate.as_str())
 }
 
-/// Checks that whatever has the name of one of [`TABLES`] is the benchmark's own table. It asks every server that
-/// is up, since their URLs may name different databases. The first must be up.
+/// Checks that whatever has the name of one of [`TABLES`] is the benchmark's own table. It asks every server, since their URLs may
+/// name different databases.
 ///
 /// # Errors
 /// 42P07 with the names of the others; those of the target.
 pub async fn check_tables_are_own(target: &dyn Target) -> Result<(), TargetError> {
     for index in 0..target.nodes().unwrap_or(1) {
-        let mut connection = match target.connect(index).await {
-            Ok(connection) => connection,
-            // A run may list spare nodes, to which terminals move when theirs fails.
-            Err(error) if index > 0 && error.is_connection_failure() => continue,
-            Err(error) => return Err(error),
-        };
-        let found = find_relations(connection.as_mut(), |name| TABLES.contains(&name)).await?;
-        let (_, others) = split_by_columns(connection.as_mut(), found).await?;
-        refuse(DUPLICATE_TABLE, others.iter().map(Relation::describe).collect())?;
+        check_tables_on(target.connect(index).await?.as_mut()).await?;
     }
     Ok(())
+}
+
+pub(super) async fn check_tables_on(connection: &mut dyn Connection) -> Result<(), TargetError> {
+    let found = find_relations(connection, |name| TABLES.contains(&name)).await?;
+    let (_, others) = split_by_columns(connection, found).await?;
+    refuse(DUPLICATE_TABLE, others.iter().map(Relation::describe).collect())
 }
 
 /// Checks that [`crate::tpcc::run_procedures`] would replace no routine of a user.

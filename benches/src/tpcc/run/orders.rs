@@ -4,8 +4,7 @@
 //! is unknown, or where another driver has entered one. A database that loses an order gives its number out again. Then the number
 //! is acknowledged twice; or, if the second order was not acknowledged to this driver, the span has another checksum.
 
-use super::pool::connect_in_time;
-use crate::target::{Connection, Target, TargetError};
+use crate::target::{Connection, Target, TargetError, connect_in_time};
 use serde::Serialize;
 use std::collections::BTreeMap;
 

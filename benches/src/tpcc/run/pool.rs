@@ -1,16 +1,14 @@
 //! The connections of a run. A terminal that shares none has a pool of one.
 
 use super::RunPlan;
-use crate::target::{Connection, Isolation, Target, TargetError};
+use crate::target::{Connection, Isolation, Target, TargetError, connect_in_time};
 use futures::future::try_join_all;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
-/// The time after which the driver tries the next node. The first connections of a run have no limit.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(100);
 /// The time without any node after which a run that expects no faults fails.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -57,14 +55,6 @@ impl Dialer {
             }
         }
     }
-}
-
-/// Gives up on a node that neither accepts nor refuses a connection.
-pub(super) async fn connect_in_time(
-    connecting: impl Future<Output = Result<Box<dyn Connection>, TargetError>>,
-) -> Result<Box<dyn Connection>, TargetError> {
-    let silence = |_| TargetError::new("08001", format!("no connection within {CONNECT_TIMEOUT:?}"));
-    timeout(CONNECT_TIMEOUT, connecting).await.map_err(silence)?
 }
 
 /// Connections that are lent in the order in which they were asked for.

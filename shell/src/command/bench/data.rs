@@ -2,11 +2,11 @@
 
 use super::super::{CommandContext, units};
 use super::steps::{print_status, target_failure};
-use super::{BenchStep, TpccArgs, progress};
+use super::{BenchStep, TpccArgs, progress, usage};
 use crate::exit::{ExitStatus, Failure};
 use quorate_bench::target::{Target, TargetError};
 use quorate_bench::tpcc::{
-    self, AcidTestResult, ConsistencyCondition, LoadPlan, LoadProgress, Options, TransactionCounts,
+    self, AcidTestResult, ConsistencyCondition, GuardedTarget, LoadPlan, LoadProgress, Options, TransactionCounts,
 };
 use serde_json::json;
 use std::io::Write;
@@ -15,16 +15,31 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// Refuses to write to a user's tables or routines, unless `--drop` allows it. It also fails if the database does not answer.
-pub(super) async fn check_ownership(args: &TpccArgs, target: &dyn Target) -> Result<(), Failure> {
+/// Returns the target that the steps must use.
+pub(super) async fn check_ownership(
+    context: &CommandContext,
+    args: &TpccArgs,
+    mut target: Arc<dyn Target>,
+) -> Result<Arc<dyn Target>, Failure> {
     if args.drop || args.step == Some(BenchStep::Check) {
-        return target.connect(0).await.map(drop).map_err(target_failure);
+        target.connect(0).await.map_err(target_failure)?;
+        return Ok(target);
     }
     let failure = |error| refusal_or_failure(args, error);
-    tpcc::check_tables_are_own(target).await.map_err(failure)?;
-    if args.procedures && matches!(args.step, None | Some(BenchStep::Run)) {
-        tpcc::check_procedures_are_own(target).await.map_err(failure)?;
+    if args.step == Some(BenchStep::Run) {
+        // A run may list spare servers, to which terminals move when theirs fails. A load needs them all.
+        let guarded = GuardedTarget::new(target);
+        for (server, error) in guarded.check_reachable().await.map_err(failure)? {
+            usage::warn(context, &format!("URL number {} cannot be used yet: {}", server + 1, error.message));
+        }
+        target = Arc::new(guarded);
+    } else {
+        tpcc::check_tables_are_own(target.as_ref()).await.map_err(failure)?;
     }
-    Ok(())
+    if args.procedures && matches!(args.step, None | Some(BenchStep::Run)) {
+        tpcc::check_procedures_are_own(target.as_ref()).await.map_err(failure)?;
+    }
+    Ok(target)
 }
 
 fn refusal_or_failure(args: &TpccArgs, error: TargetError) -> Failure {

@@ -95,6 +95,7 @@ async fn open_targets(
 
 impl Benchmark<'_> {
     async fn run(&self, targets: Vec<Arc<dyn Target>>, page: Option<PageFile<'_>>) -> Result<(), Failure> {
+        let targets = self.interrupt.guard(self.check_ownership(targets)).await?;
         self.interrupt.guard(self.run_data_steps(&targets)).await?;
         if !self.args.includes(BenchStep::Run) {
             return Ok(());
@@ -133,12 +134,18 @@ impl Benchmark<'_> {
         self.args.clients.len() > 1 || !self.args.against.is_empty()
     }
 
-    /// Does the steps that need no run. Neither database changes unless both answer, and their tables are the benchmark's.
+    /// Neither database changes unless both answer, and their tables are the benchmark's.
+    async fn check_ownership(&self, targets: Vec<Arc<dyn Target>>) -> Result<Vec<Arc<dyn Target>>, Failure> {
+        let mut checked = Vec::new();
+        for target in &targets {
+            checked.push(self.on(target, data::check_ownership(self.context, self.args, target.clone())).await?);
+        }
+        Ok(checked)
+    }
+
+    /// Does the steps that need no run.
     async fn run_data_steps(&self, targets: &[Arc<dyn Target>]) -> Result<(), Failure> {
         let Benchmark { context, args, .. } = *self;
-        for target in targets {
-            self.on(target, data::check_ownership(args, target.as_ref())).await?;
-        }
         for target in targets {
             match args.step {
                 None | Some(BenchStep::Init) => {

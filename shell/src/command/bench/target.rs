@@ -54,7 +54,7 @@ impl OwnNodes {
 
         let location = match directory {
             Some(directory) => {
-                check_before_growing(args, directory, count).await?;
+                check_before_growing(context, args, directory, count).await?;
                 DataLocation::Directory(create_directory(directory)?)
             }
             None => DataLocation::Memory,
@@ -113,7 +113,12 @@ pub(super) fn server_urls(args: &TpccArgs) -> (Vec<String>, &'static str) {
 }
 
 /// Checks the tables of a kept cluster that has fewer than `count` nodes. A refusal must not leave it with new members.
-async fn check_before_growing(args: &TpccArgs, directory: &Path, count: usize) -> Result<(), Failure> {
+async fn check_before_growing(
+    context: &CommandContext,
+    args: &TpccArgs,
+    directory: &Path,
+    count: usize,
+) -> Result<(), Failure> {
     let members = (1..=count).take_while(|number| directory.join(format!("n{number}/node")).is_file()).count();
     if members == 0 || members == count {
         return Ok(());
@@ -121,7 +126,8 @@ async fn check_before_growing(args: &TpccArgs, directory: &Path, count: usize) -
     let failure = |error| Failure::from_start_error(&error);
     let cluster =
         LocalCluster::start(members, &DataLocation::Directory(directory.to_owned()), None).await.map_err(failure)?;
-    let checked = check_ownership(args, &EmbeddedTarget::new(&cluster.nodes(), "")).await;
+    let target = Arc::new(EmbeddedTarget::new(&cluster.nodes(), ""));
+    let checked = check_ownership(context, args, target).await.map(drop);
     checked.and(cluster.shutdown().await.map_err(failure))
 }
 
