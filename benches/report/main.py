@@ -3,10 +3,11 @@
 
     benches/report/main.py target/benches docs [PART...]
 
-The first folder has the results, whose parts must all have passed. The second gets performance.svg, and performance.md,
+The first folder has the results, whose parts must have passed. The second gets performance.svg, and performance.md,
 which is page.md with its figures filled in. If that folder is docs, README.md is updated in place. Any other folder gets a copy of it.
 
-Each PART has failed only by missing an aim. Its figures are published, and the page names the miss.
+Each PART is an exception: its figures are published, and the page says that it missed its limit. A part also fails on a wrong answer,
+so read its log first.
 """
 
 import sys

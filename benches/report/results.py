@@ -30,7 +30,7 @@ def read_records(part: str, file: Path) -> list[Record]:
 
 
 class Results:
-    """The results of a run's parts. Every part that is read must have passed, or be among those that `missed` an aim."""
+    """The results of a run's parts. Every part that is read must have passed, or be among those that `missed` a limit."""
 
     def __init__(self, folder: Path, missed: Sequence[str] = ()) -> None:
         self.folder = folder
@@ -45,7 +45,7 @@ class Results:
         outcome, self.commits[part], *_ = result.read_text().split("\t")
         if part in self.missed:
             if outcome != "FAILED":
-                raise SystemExit(f"the part {part} has missed no aim")
+                raise SystemExit(f"the part {part} has missed no limit")
         elif outcome != "passed":
             raise SystemExit(f"the part {part} has not passed")
         return read_records(part, self.folder / f"{part}.jsonl")
@@ -58,7 +58,9 @@ class Results:
             parts = ", ".join(f"`{part}`" for part, commit in sorted(self.commits.items()) if commit == other)
             text += f". These parts of the run are from commit `{other}` instead: {parts}"
         for part in self.missed:
-            text += f". The benchmark `{part}` missed its aim in this run"
+            if part not in self.commits:
+                raise SystemExit(f"the page has no figure of the part {part}")
+            text += f". The benchmark `{part}` missed the limit that it must meet to pass"
         return text
 
     def all(self, part: str, name: str | None = None, **fields: object) -> list[Record]:

@@ -150,12 +150,14 @@ class Report(unittest.TestCase):
         (self.run_folder / "idle.result").unlink()
         self.assert_refused("idle has not run")
 
-    def test_a_missed_aim_is_published_only_with_a_remark(self) -> None:
-        with self.assertRaisesRegex(SystemExit, "overload has missed no aim"):
+    def test_a_missed_limit_is_published_only_with_a_remark(self) -> None:
+        with self.assertRaisesRegex(SystemExit, "no figure of the part overlord"):
+            self.write(self.docs, "overlord")
+        with self.assertRaisesRegex(SystemExit, "overload has missed no limit"):
             self.write(self.docs, "overload")
         self.put("overload", SAMPLES["overload"], "FAILED\tone")
         self.write(self.docs, "overload")
-        self.assertIn("The benchmark `overload` missed its aim", (self.docs / "performance.md").read_text())
+        self.assertIn("The benchmark `overload` missed the limit", (self.docs / "performance.md").read_text())
 
     def test_only_the_block_of_the_readme_changes(self) -> None:
         self.write(self.docs)
