@@ -73,6 +73,7 @@ async fn a_spare_url_may_be_down_when_a_run_begins() {
     let urls = format!("--url {},{spare}", server.url());
     // A load needs every server, and fails before it drops the loaded data.
     bench(&format!("init {urls}"), 3, "cannot connect");
+    bench(&format!("init --drop {urls}"), 3, "cannot connect");
     // The run gets as far as its verdict.
     let ran = bench(&format!("{EMPTY_RUN} --clients 1 {urls}"), 4, "warning: URL number 2 cannot be used yet");
     assert!(ran.out.contains("no new-order committed"), "{ran:?}");

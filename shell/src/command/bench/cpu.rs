@@ -15,11 +15,15 @@ use quorate_bench::target::{Connection, Target};
 use std::collections::BTreeSet;
 use std::fs::{read_dir, read_link, read_to_string};
 use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::time::Duration;
+use tokio::time::timeout;
 
 /// The unit of times in `/proc`, on all architectures that Quorate runs on.
 const TICKS_PER_SECOND: f64 = 100.0;
 /// The most readings of a process whose children keep ending meanwhile.
 const MAX_READINGS: usize = 10;
+/// A spare server may neither accept nor refuse a connection.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const SESSION_SQL: &str = "SELECT host(inet_server_addr()), inet_server_port(), \
                            host(inet_client_addr()), inet_client_port(), pg_backend_pid()";
@@ -33,7 +37,7 @@ impl ServerProcesses {
     pub async fn find(target: &dyn Target) -> Option<ServerProcesses> {
         let (mut processes, mut addresses, mut nodes) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
         for index in 0..target.nodes()? {
-            let mut connection = target.connect(index).await.ok()?;
+            let mut connection = timeout(CONNECT_TIMEOUT, target.connect(index)).await.ok()?.ok()?;
             let session = query_texts(connection.as_mut(), SESSION_SQL).await?.pop()?;
             let (server, client) = (parse_address(session.get(..2)?)?, parse_address(session.get(2..4)?)?);
             let socket = find_socket("tcp", |local, remote| (local, remote) == (server, client))?;

@@ -22,12 +22,16 @@ pub(super) async fn check_ownership(
     mut target: Arc<dyn Target>,
 ) -> Result<Arc<dyn Target>, Failure> {
     if args.drop || args.step == Some(BenchStep::Check) {
-        target.connect(0).await.map_err(target_failure)?;
+        // A load uses every server, and must not drop the old data before it finds one down.
+        let needed = if args.includes(BenchStep::Init) { target.nodes().unwrap_or(1) } else { 1 };
+        for index in 0..needed {
+            target.connect(index).await.map_err(target_failure)?;
+        }
         return Ok(target);
     }
     let failure = |error| refusal_or_failure(args, error);
     if args.step == Some(BenchStep::Run) {
-        // A run may list spare servers, to which terminals move when theirs fails. A load needs them all.
+        // A run may list spare servers, to which terminals move when theirs fails.
         let guarded = GuardedTarget::new(target);
         for (server, error) in guarded.check_reachable().await.map_err(failure)? {
             usage::warn(context, &format!("URL number {} cannot be used yet: {}", server + 1, error.message));
