@@ -1,5 +1,5 @@
 #!/usr/bin/env -S python3 -B
-"""The instructions of single statements in an optimized build, by callgrind. A count that exceeds `record.txt` by 5 % fails.
+"""The instructions of single statements in an optimized build, by callgrind. A count that exceeds `record.txt` by 5 % twice fails.
 
     cargo build --release -p quorate-cli
     cargo build --release -p quorate-cli -p quorate-bench --features embedded --bin embedded
@@ -309,25 +309,40 @@ def count_writes(cluster: Cluster, folder: Path, pattern: str) -> Iterator[Count
             yield Count(case.name, instructions / case.rows_written)
 
 
-def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
+def count_part(part: str, arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
     def new_cluster() -> Cluster:
         return Cluster("--http-addr=off", binary=arguments.quorate, port=arguments.port)
 
-    if arguments.embedded and "embedded" in arguments.only:
+    if part == "embedded" and arguments.embedded:
         yield from count_embedded(arguments.embedded, folder)
-    if "statements" in arguments.only:
+    if part == "statements":
         with new_cluster() as cluster:
             yield from count_server(Server(cluster, folder))
-    if "scans" in arguments.only:
+    if part == "scans":
         with new_cluster() as cluster:
             yield from count_scans(cluster, folder)
-    if "lookups" in arguments.only:
+    if part == "lookups":
         postgres = count_postgres_lookups(arguments.port + 20, arguments.match) if arguments.postgres else {}
         with new_cluster() as cluster:
             yield from count_lookups(cluster, folder, arguments.match, postgres)
-    if "writes" in arguments.only:
+    if part == "writes":
         with new_cluster() as cluster:
             yield from count_writes(cluster, folder, arguments.match)
+
+
+def report(counts: Iterator[Count], record: dict[str, int]) -> dict[str, float]:
+    """Prints each count beside its record. Returns the instructions by name."""
+    found = {}
+    for name, instructions, allocations, sqlite, postgres in counts:
+        beside = {"allocations": allocations, "sqlite_instructions": sqlite} if sqlite else {}
+        beside |= {"postgres_instructions": round(postgres)} if postgres else {}
+        emit(name, instructions=round(instructions), recorded=record.get(name), **beside)
+        found[name] = instructions
+    return found
+
+
+def exceeding(counts: dict[str, float], record: dict[str, int]) -> set[str]:
+    return {name for name, instructions in counts.items() if instructions > TOLERANCE * record.get(name, 0)}
 
 
 def main() -> None:
@@ -342,22 +357,22 @@ def main() -> None:
     parser.add_argument("--record", action="store_true", help="write the counts to record.txt")
     arguments = parser.parse_args()
     record = {name: int(number) for name, number in map(str.split, RECORD.read_text().splitlines())}
-    excesses = []
+    excesses: set[str] = set()
     with tempfile.TemporaryDirectory() as folder:
-        for name, instructions, allocations, sqlite, postgres in count_all(arguments, Path(folder)):
-            beside = {"allocations": allocations, "sqlite_instructions": sqlite} if sqlite else {}
-            beside |= {"postgres_instructions": round(postgres)} if postgres else {}
-            emit(name, instructions=round(instructions), recorded=record.get(name), **beside)
+        for part in arguments.only:
+            counts = report(count_part(part, arguments, Path(folder)), record)
             if arguments.record:
-                record[name] = round(instructions)
-            elif instructions > TOLERANCE * record.get(name, 0):
-                excesses.append(name)
+                record |= {name: round(instructions) for name, instructions in counts.items()}
+            elif suspects := exceeding(counts, record):
+                # The node's periodic work adds a few per cent to a count now and then. Slower code shows both times.
+                print(f"counting again, for {', '.join(sorted(suspects))}", file=sys.stderr)
+                excesses |= suspects & exceeding(report(count_part(part, arguments, Path(folder)), record), record)
         if arguments.keep:
             shutil.copytree(folder, arguments.keep, ignore=shutil.ignore_patterns("step*"), dirs_exist_ok=True)
     if arguments.record:
         RECORD.write_text("".join(f"{name:26}{number:10}\n" for name, number in record.items()))
     if excesses:
-        sys.exit(f"more instructions than recorded: {', '.join(excesses)}")
+        sys.exit(f"more instructions than recorded: {', '.join(sorted(excesses))}")
 
 
 if __name__ == "__main__":
