@@ -4,7 +4,8 @@
     [QUORATE=PATH] benches/counts/wakeups.py [--record]
 
 A sleep is a voluntary context switch, so each stands for a thread that must be woken. The counts leave out what the nodes do at rest.
-They hold only on an idle machine, since a thread that is preempted need not sleep. Needs root, perf and pgbench, and takes up to a minute.
+They hold only on an idle machine, since a thread that is preempted need not sleep. A busy host of a virtual machine adds up to a third.
+Needs root, perf and pgbench, and takes up to a minute.
 """
 
 import sys
