@@ -11,7 +11,8 @@ Embedded statements are counted on their own thread, with their allocations, and
 its threads, with their share of a commit, and come from pgbench. The scans of `scans.py` are counted for each row, from table files and
 as the least of three runs after three that warm up; `after_updates` is the filtered sum with a tenth of the rows updated. `first_scan` is
 one filtered sum right after a start. The statements of `lookups.py` and `writes.py` are counted for each row too, from table files; a
-write is counted until the node is idle, without flushes and compactions. Needs valgrind, psql and pgbench, and takes about six minutes.
+write is counted until the node is idle. No count of a server includes flushes and compactions.
+Needs valgrind, psql and pgbench, and takes about six minutes.
 """
 
 import argparse
@@ -188,7 +189,8 @@ class Server:
         work()
         self.control("--dump")
         self.dumps += 1
-        return read_profile((self.folder / f"server.{self.dumps}").rename(self.folder / f"{name}.out"))[0]
+        profile = (self.folder / f"server.{self.dumps}").rename(self.folder / f"{name}.out")
+        return read_profile(profile)[0] - table_writing_instructions(profile)
 
 
 def count_server(server: Server) -> Iterator[Count]:
@@ -305,7 +307,6 @@ def count_writes(cluster: Cluster, folder: Path, pattern: str) -> Iterator[Count
             wait_until("the node is idle", server.is_idle, pause=0)
             instructions = server.instructions_during(case.name, partial(write, session, case))
             server.control("--instr=off")
-            instructions -= table_writing_instructions(folder / f"{case.name}.out")
             yield Count(case.name, instructions / case.rows_written)
 
 
