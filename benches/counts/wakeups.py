@@ -4,7 +4,7 @@
     [QUORATE=PATH] benches/counts/wakeups.py [--record]
 
 A sleep is a voluntary context switch, so each stands for a thread that must be woken. The counts leave out what the nodes do at rest.
-They hold only on an idle machine, since a thread that is preempted need not sleep. A busy host of a virtual machine adds up to a third.
+They hold only on an idle machine, since a thread that is preempted need not sleep. On a virtual machine, some runs count up to a third more.
 Needs root, perf and pgbench, and takes up to a minute.
 """
 
